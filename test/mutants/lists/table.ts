@@ -40,9 +40,9 @@ export const TABLE: readonly Mutant[] = [
     row: 'a backup is made under load and restored',
     edits: [
       {
-        file: 'broker/offline/backup/create/copy-up-to-cut.ts',
-        from: 'const until = indexes.get(plan.group)',
-        to: 'const until = (plan.group > 0 && copies.get(plan.group)?.end.index) || indexes.get(plan.group)',
+        file: 'broker/offline/backup/create/cutter.ts',
+        from: 'const until = commits.get(plan.group)',
+        to: 'const until = (plan.group > 0 && copies.get(plan.group)?.end) || commits.get(plan.group)',
       },
     ],
   },

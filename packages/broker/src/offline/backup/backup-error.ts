@@ -14,6 +14,18 @@ export type BackupErrorCode =
   | 'SOURCE_FAILED'
   /** There is not enough space for the backup, or a quota is exhausted. */
   | 'DISK_FULL'
+  /** The address of an archive, its credentials or its key file cannot be used. */
+  | 'INVALID_STORE'
+  /** The store of an archive refuses a call, for example because of a wrong key, bucket or region. */
+  | 'STORE_REFUSED'
+  /** The store of an archive does not answer, or fails temporarily. */
+  | 'STORE_UNAVAILABLE'
+  /** An archive has no cut that fits the request. */
+  | 'NO_CUT'
+  /** The key does not fit an archive's objects. */
+  | 'WRONG_KEY'
+  /** The program is too old for an archive or a cluster, or the cluster is too old for an archive. */
+  | 'TOO_OLD'
 
 /** A backup could not be created, read or restored. `code` says why. */
 export class BackupError extends Error {

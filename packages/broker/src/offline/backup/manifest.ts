@@ -53,17 +53,24 @@ export interface BackupManifest {
   readonly groups: readonly BackupGroup[]
 }
 
-const count: v.GenericSchema<number> = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
+export const count: v.GenericSchema<number> = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const sha256: v.GenericSchema<string> = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/))
 const base64: v.GenericSchema<string> = v.pipe(v.string(), v.base64())
 const position = { index: count, term: count, chain: count, timestamp: count, nextOffset: count }
+
+export const PositionSchema: v.GenericSchema<LogPosition> = v.strictObject(position)
+export const BaseSchema: v.GenericSchema<BackupGroup['base']> = v.strictObject({
+  ...position,
+  configuration: base64,
+  configurationIndex: count,
+})
 
 const GroupSchema: v.GenericSchema<BackupGroup> = v.strictObject({
   group: count,
   topic: v.string(),
   partition: count,
-  base: v.strictObject({ ...position, configuration: base64, configurationIndex: count }),
-  point: v.strictObject(position),
+  base: BaseSchema,
+  point: PositionSchema,
   configuration: v.strictObject({ index: count, bytes: base64 }),
   frames: v.strictObject({ bytes: count, sha256, count, records: count }),
   state: v.strictObject({ bytes: count, sha256, entries: count, hash: count }),
@@ -129,7 +136,12 @@ export function sha256Of(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex')
 }
 
-export function baseOf({ base }: BackupGroup): BaseRecord {
+export function baseText(base: BaseRecord): BackupGroup['base'] {
+  const configuration = Buffer.from(base.configuration).toString('base64')
+  return { ...positionOf(base), configuration, configurationIndex: base.configurationIndex }
+}
+
+export function baseOf({ base }: Pick<BackupGroup, 'base'>): BaseRecord {
   return { ...base, configuration: Buffer.from(base.configuration, 'base64'), voidBelow: 0 }
 }
 

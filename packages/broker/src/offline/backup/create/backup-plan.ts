@@ -61,3 +61,9 @@ export function plansOf(
       }),
     )
 }
+
+/** The names of the topics that have no partition among `plans`. */
+export function leftOutOf({ topics }: CatalogueContents, plans: readonly GroupPlan[]): readonly string[] {
+  const names = new Set(plans.map(({ topic }) => topic))
+  return topics.map(({ info }) => info.name).filter(name => !names.has(name))
+}

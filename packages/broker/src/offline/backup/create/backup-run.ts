@@ -1,15 +1,13 @@
 /** A backup that is being made: its nodes, its copies, and the retries that all ways of copying share. */
-import { Semaphore } from '@millrace/record'
-import { sleep } from '@millrace/record/real-timers'
+import { performance, sleep } from '@millrace/record/real-timers'
 import { CATALOGUE_GROUP } from '@millrace/topics'
 import { type CatalogueContents, catalogueOf } from '@millrace/topics/offline'
 import { BackupError } from '../backup-error.ts'
-import { BackupNodes, type NodeAccess, NoNodeHelped } from './backup-nodes.ts'
+import { BackupNodes, type NodeAccess, NoNodeHelped, PATIENCE_MS } from './backup-nodes.ts'
 import { type GroupPlan, plansOf } from './backup-plan.ts'
-import { GroupCopies } from './group-copies.ts'
-import { type ClusterAddresses, clusterAddresses } from './group-source.ts'
-import type { PartialFolder } from './partial-folder.ts'
-import type { StoredCopy } from './stored-copy.ts'
+import type { Copy } from './copy.ts'
+import { type CopyTarget, GroupCopies, otherCluster } from './group-copies.ts'
+import { type ClusterAddresses, clusterAddresses, recordBackup } from './group-source.ts'
 
 /** The progress of `createBackup`. */
 export interface BackupProgress {
@@ -30,52 +28,66 @@ interface RunOptions extends NodeAccess {
 export interface CopiedCluster {
   readonly catalogue: CatalogueContents
   readonly plans: readonly GroupPlan[]
-  /** The time of the cut, if there is one. */
-  readonly cutMs?: number
 }
 
 /** How many times all nodes of a Raft group are tried. With the pauses, the attempts span more than two elections. */
-const ROUNDS_MAX = 6
+export const ROUNDS_MAX = 6
 const ROUND_PAUSE_MS = 1_000
 
-export class BackupRun {
-  readonly nodes: BackupNodes
+export interface FoundCluster {
   readonly addresses: ClusterAddresses
-  readonly copies: GroupCopies
+  /** The URLs at which no node answers. */
+  readonly silent: readonly string[]
+}
+
+/** @throws MillraceError if no node describes the cluster */
+export async function findCluster(options: RunOptions): Promise<FoundCluster> {
+  const signal = options.signal ?? new AbortController().signal
+  const given = new BackupNodes(options, signal)
+  const addresses = await given.first(options.urls, source => clusterAddresses(source, signal))
+  if (addresses instanceof NoNodeHelped) throw addresses.cause
+  const unreachable = addresses.nodes.flatMap(({ url, reachable }) => (reachable ? [] : url))
+  return { addresses, silent: [...given.silent, ...unreachable] }
+}
+
+export class BackupRun<C extends Copy = Copy> {
+  readonly nodes: BackupNodes
+  readonly copies: GroupCopies<C>
   /** Fires when the caller cancels, or a part of the backup has failed. */
   readonly signal: AbortSignal
-  readonly cataloguePlan: GroupPlan
-  readonly #onProgress: RunOptions['onProgress']
+  readonly #options: RunOptions
   readonly #failed = new AbortController()
-  readonly #catalogueTurn = new Semaphore(1)
+  #addresses: ClusterAddresses
   #groupsTotal = 1
 
-  private constructor(
-    options: RunOptions,
-    folder: PartialFolder,
-    addresses: ClusterAddresses,
-    silent: readonly string[],
-  ) {
+  constructor(options: RunOptions, { addresses, silent }: FoundCluster, target: CopyTarget<C>) {
     const signal = AbortSignal.any([this.#failed.signal, ...(options.signal ? [options.signal] : [])])
     const nodes = new BackupNodes(options, signal, silent)
     const onProgress = (): void => this.reportProgress()
-    this.#onProgress = options.onProgress
+    this.#options = options
+    this.#addresses = addresses
     this.signal = signal
     this.nodes = nodes
-    this.addresses = addresses
-    this.copies = new GroupCopies({ folder, nodes, clusterId: addresses.clusterId, signal, onProgress })
-    const urls = [...options.urls, ...addresses.nodes.map(({ url }) => url)]
-    this.cataloguePlan = { group: CATALOGUE_GROUP, topic: '', partition: 0, urls }
+    this.copies = new GroupCopies({ ...target, nodes, clusterId: addresses.clusterId, signal, onProgress })
   }
 
-  /** @throws MillraceError if no node describes the cluster */
-  static async begin(options: RunOptions, folder: PartialFolder): Promise<BackupRun> {
-    const signal = options.signal ?? new AbortController().signal
-    const given = new BackupNodes(options, signal)
-    const addresses = await given.first(options.urls, source => clusterAddresses(source, signal))
-    if (addresses instanceof NoNodeHelped) throw addresses.cause
-    const unreachable = addresses.nodes.flatMap(({ url, reachable }) => (reachable ? [] : url))
-    return new BackupRun(options, folder, addresses, [...given.silent, ...unreachable])
+  get addresses(): ClusterAddresses {
+    return this.#addresses
+  }
+
+  get cataloguePlan(): GroupPlan {
+    const urls = [...this.#options.urls, ...this.#addresses.nodes.map(({ url }) => url)]
+    return { group: CATALOGUE_GROUP, topic: '', partition: 0, urls }
+  }
+
+  /** Keeps the known addresses if no node answers. @throws BackupError SOURCE_FAILED if another cluster answers */
+  async refreshAddresses(): Promise<void> {
+    const found = await this.nodes.first(this.cataloguePlan.urls, source => clusterAddresses(source, this.signal))
+    if (found instanceof NoNodeHelped) return
+    if (found.clusterId !== this.#addresses.clusterId)
+      throw otherCluster(found.asked.url, found.clusterId, this.#addresses.clusterId)
+    this.#addresses = found
+    for (const { url, reachable } of found.nodes) if (!reachable) this.nodes.silent.add(url)
   }
 
   /** The partitions to copy. @param topics undefined for all */
@@ -85,39 +97,44 @@ export class BackupRun {
     return plans
   }
 
-  /** Copies the catalogue in place of an earlier copy. @throws BackupError SOURCE_FAILED */
+  /** Copies the catalogue in place of an earlier copy, and waits for its leader. @throws BackupError SOURCE_FAILED */
   async copyCatalogue(): Promise<CatalogueContents> {
-    await this.#catalogueTurn.take()
-    try {
-      for (let round = 1; ; round++) {
-        const result = await this.copies.copy(this.cataloguePlan, async copy => {
-          await copy.verify()
-          return catalogueOf(await copy.state())
-        })
-        if (!(result instanceof NoNodeHelped)) return result
-        if (round === ROUNDS_MAX) throw notCopied(this.cataloguePlan, result)
-        await this.pause(ROUND_PAUSE_MS)
-      }
-    } finally {
-      this.#catalogueTurn.release()
+    const endMs = performance.now() + PATIENCE_MS
+    for (let round = 1; ; round++) {
+      const result = await this.copies.copy(this.cataloguePlan, async copy => {
+        await copy.verify()
+        return catalogueOf(await copy.state())
+      })
+      if (!(result instanceof NoNodeHelped)) return result
+      const error = notCopied(this.cataloguePlan, result)
+      if (result.isRefusal || (result.isLeaderless ? performance.now() > endMs : round >= ROUNDS_MAX)) throw error
+      if (result.isLeaderless) this.reportProgress(`${error.message}; trying again`)
+      await this.pause(ROUND_PAUSE_MS)
     }
   }
 
   /**
-   * Copies a partition with retries. Does nothing if its topic was deleted.
+   * Copies and verifies a partition with retries. Does nothing if its topic was deleted.
    *
-   * @param check see `GroupCopies.copy`
    * @throws BackupError SOURCE_FAILED
    */
-  async copyPartition(first: GroupPlan, check: (copy: StoredCopy) => Promise<unknown>): Promise<void> {
+  async copyPartition(first: GroupPlan): Promise<void> {
     for (let round = 1, plan: GroupPlan | undefined = first; plan !== undefined; round++) {
-      const result = await this.copies.copy(plan, check)
+      const result = await this.copies.copy(plan, copy => copy.verify())
       if (!(result instanceof NoNodeHelped)) return
       if (round === ROUNDS_MAX) throw notCopied(plan, result)
       await this.pause(ROUND_PAUSE_MS)
       // The partition may have moved to other nodes.
       plan = plansOf(await this.copyCatalogue(), undefined, this.addresses).find(({ group }) => group === first.group)
     }
+  }
+
+  /** Tells the cluster of a whole backup. @returns the error, also if the run is cancelled */
+  async record(cutMs: number): Promise<Error | undefined> {
+    const failure = await this.nodes
+      .first(this.cataloguePlan.urls, source => recordBackup(source, cutMs, this.signal))
+      .catch((error: unknown) => error)
+    return failure instanceof Error ? failure : undefined
   }
 
   /** Runs tasks together. The first failure ends the others, and is thrown once none of them writes any more. */
@@ -128,7 +145,7 @@ export class BackupRun {
 
   reportProgress(warning?: string): void {
     const [{ size, bytes }, groupsTotal] = [this.copies, this.#groupsTotal]
-    this.#onProgress?.({ groups: Math.min(size, groupsTotal), groupsTotal, bytes, ...(warning && { warning }) })
+    this.#options.onProgress?.({ groups: Math.min(size, groupsTotal), groupsTotal, bytes, ...(warning && { warning }) })
   }
 
   async pause(ms: number): Promise<void> {

@@ -128,5 +128,16 @@ test('asks a silent node once in each pass over the copies', async () => {
   hooks.set('cut', () => Promise.reject(new MillraceError('CHANGE_IN_PROGRESS', 'orders/0 has no leader')))
   hooks.set('extend 1', () => Promise.reject(new MillraceError('CONNECTION_LOST', 'it sent nothing')))
   await backUp()
-  expect(calls.slice(calls.indexOf('cut'), calls.lastIndexOf('cut'))).toEqual(['cut', 'extend 1', 'copy 0'])
+  expect(calls.slice(calls.indexOf('cut'), calls.lastIndexOf('cut'))).toEqual(['cut', 'extend 0', 'extend 1'])
 })
+
+test('waits for a node that streams to other backups', async () => {
+  const { backUp } = await original('orders')
+  const busy = (call: string, times: number) => async (): Promise<never> => {
+    if (times > 1) hooks.set(call, busy(call, times - 1))
+    throw new MillraceError('THROTTLED', 'the node already streams 4 groups')
+  }
+  for (const call of ['copy 1', 'extend 1']) hooks.set(call, busy(call, 8))
+  expect(namesOf(await backUp())).toEqual(['orders/0'])
+  expect(calls.filter(call => call === 'cut')).toHaveLength(1)
+}, 60_000)

@@ -11,13 +11,13 @@ import type { TlsSources } from '@millrace/credentials'
 import { checkOptions } from '@millrace/record'
 import { CUT_LEVEL } from '@millrace/topics'
 import type { CatalogueContents } from '@millrace/topics/offline'
-import { type BackupManifest, GROUPS_FOLDER, MANIFEST_FILE, manifestBytes, SUMS_FILE, sumsText } from '../manifest.ts'
-import { chosenTopics } from './backup-plan.ts'
-import { type BackupProgress, BackupRun, type CopiedCluster } from './backup-run.ts'
+import type { BackupManifest } from '../manifest.ts'
+import { BackupFolder } from './backup-folder.ts'
+import { chosenTopics, leftOutOf } from './backup-plan.ts'
+import { type BackupProgress, BackupRun, type CopiedCluster, findCluster } from './backup-run.ts'
 import { copyOrder } from './copy-order.ts'
 import { copyUpToCut } from './copy-up-to-cut.ts'
-import { receiversOf, recordBackup } from './group-source.ts'
-import { PartialFolder } from './partial-folder.ts'
+import { receiversOf } from './group-source.ts'
 
 /** Options of `createBackup`. */
 export interface CreateBackupOptions {
@@ -48,18 +48,31 @@ export interface CreateBackupOptions {
  */
 export async function createBackup(options: CreateBackupOptions): Promise<BackupManifest> {
   checkOptions('createBackup()', options, ['urls', 'tls', 'token', 'out', 'topics', 'onProgress', 'signal'])
-  const folder = await PartialFolder.make(options.out)
+  const folder = await BackupFolder.make(options.out)
   try {
-    await folder.makeFolder(GROUPS_FOLDER)
     const startedAt = new Date().toISOString()
-    const run = await BackupRun.begin(options, folder)
-    const catalogue = await run.copyCatalogue()
-    const topics = chosenTopics(catalogue, options.topics)
-    const copied = await (catalogue.featureLevel >= CUT_LEVEL
-      ? copyUpToCut(run, catalogue, options.topics && topics)
-      : copyOneByOne(run, catalogue, topics))
-    const manifest = await finish(run, folder, startedAt, copied)
-    if (copied.cutMs !== undefined && manifest.leftOut.length === 0) await record(run, copied.cutMs)
+    const run = new BackupRun(options, await findCluster(options), { begin: head => folder.begin(head) })
+    const first = await run.copyCatalogue()
+    const topics = chosenTopics(first, options.topics)
+    const copied: CopiedCluster & { readonly cutMs?: number } = await (first.featureLevel >= CUT_LEVEL
+      ? copyUpToCut(run, options.topics && topics)
+      : copyOneByOne(run, first, topics))
+    const { plans, cutMs } = copied
+    const groups = await folder.keepOnly([0, ...plans.map(({ group }) => group)])
+    const manifest = {
+      format: 1,
+      version: run.copies.version,
+      startedAt,
+      clusterId: run.addresses.clusterId,
+      leftOut: leftOutOf(copied.catalogue, plans),
+      finishedAt: new Date().toISOString(),
+      ...(cutMs !== undefined && { cutAt: new Date(cutMs).toISOString() }),
+      groups,
+    } as const
+    await folder.finish(manifest, run.signal)
+    // The backup is complete whatever happens here, even if it is cancelled.
+    const failure = cutMs !== undefined && manifest.leftOut.length === 0 && (await run.record(cutMs))
+    if (failure) run.reportProgress(`the backup is complete, but the cluster does not know of it: ${failure.message}`)
     return manifest
   } catch (error) {
     await folder.remove()
@@ -80,44 +93,6 @@ async function copyOneByOne(
     const plans = run.plan(catalogue, topics)
     const missing = plans.filter(({ group }) => run.copies.get(group) === undefined)
     if (missing.length === 0) return { catalogue, plans }
-    for (const plan of missing) await run.copyPartition(plan, copy => copy.verify())
+    for (const plan of missing) await run.copyPartition(plan)
   }
-}
-
-/** The backup is complete whatever happens here, even if it is cancelled. */
-async function record(run: BackupRun, cutMs: number): Promise<void> {
-  const failure = await run.nodes
-    .first(run.cataloguePlan.urls, source => recordBackup(source, cutMs, run.signal))
-    .catch((error: unknown) => error)
-  if (failure instanceof Error)
-    run.reportProgress(`the backup is complete, but the cluster does not know of it: ${failure.message}`)
-}
-
-async function finish(
-  { copies, addresses, signal }: BackupRun,
-  folder: PartialFolder,
-  startedAt: string,
-  { catalogue, plans, cutMs }: CopiedCluster,
-): Promise<BackupManifest> {
-  const wanted = new Set([0, ...plans.map(({ group }) => group)])
-  await copies.dropAllBut(wanted)
-  const groups = []
-  for (const group of wanted) groups.push(await copies.get(group)!.verify())
-  const names = new Set(plans.map(({ topic }) => topic))
-  const manifest = {
-    format: 1,
-    version: copies.version,
-    startedAt,
-    clusterId: addresses.clusterId,
-    leftOut: catalogue.topics.map(({ info }) => info.name).filter(name => !names.has(name)),
-    finishedAt: new Date().toISOString(),
-    ...(cutMs !== undefined && { cutAt: new Date(cutMs).toISOString() }),
-    groups,
-  } as const
-  const bytes = manifestBytes(manifest)
-  await folder.write(MANIFEST_FILE, [bytes])
-  await folder.write(SUMS_FILE, [Buffer.from(sumsText(manifest, bytes))])
-  signal.throwIfAborted()
-  await folder.finish([GROUPS_FOLDER])
-  return manifest
 }

@@ -1,17 +1,22 @@
 /** The copies of all Raft groups in a backup that is being made, and the calls that fetch them. */
 import { randomInt } from 'node:crypto'
 import { BIRTH_INDEX } from '@millrace/raft-node'
-import { MillraceError } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
 import { BackupError } from '../backup-error.ts'
-import { groupFiles } from '../manifest.ts'
 import { type BackupNodes, NoNodeHelped } from './backup-nodes.ts'
 import type { GroupPlan } from './backup-plan.ts'
-import { type BackupSource, type FrameRange, type GroupCopy, withGroupCopy } from './group-source.ts'
-import type { PartialFolder } from './partial-folder.ts'
-import { StoredCopy } from './stored-copy.ts'
+import { type BeginCopy, type Copy, incomplete } from './copy.ts'
+import { type BackupSource, type CutEntry, type FrameRange, type GroupCopy, withGroupCopy } from './group-source.ts'
 
-export interface GroupCopiesOptions {
-  readonly folder: PartialFolder
+export interface CopyTarget<C extends Copy> {
+  readonly begin: BeginCopy<C>
+  /** Delays a call to a node until its data can be stored. */
+  readonly ready?: () => Promise<void>
+  /** Whether further cuts follow each cut. Leases then outlast it, and unchanged Raft groups are not fetched. */
+  readonly isContinuous?: boolean
+}
+
+interface GroupCopiesOptions<C extends Copy> extends CopyTarget<C> {
   readonly nodes: BackupNodes
   readonly clusterId: string
   readonly signal: AbortSignal
@@ -19,36 +24,42 @@ export interface GroupCopiesOptions {
   readonly onProgress: () => void
 }
 
-const LEASE_IDS = 2 ** 32
+interface Followed<C> {
+  readonly copy: C
+  /** The address of the node that has sent the last frames, and retains the next ones. */
+  source: string
+  /** When the copy was last known to be complete. */
+  currentMs: number
+}
 
-export class GroupCopies {
+const LEASE_IDS = 2 ** 32
+/** A copy that is further behind gets no lease, because a lease delays the purge of erased records. */
+const BEHIND_MS_MAX = 600_000
+
+export class GroupCopies<C extends Copy> {
   /** The bytes that were received, without those of failed copies. */
   bytes = 0
   /** The version of the node that has answered last. */
   version = ''
-  readonly #options: GroupCopiesOptions
-  readonly #copies = new Map<number, StoredCopy>()
-  /** The Raft groups that may have files. */
-  readonly #asked = new Set<number>()
-  readonly #lease = randomInt(1, LEASE_IDS)
+  readonly #options: GroupCopiesOptions<C>
+  readonly #copies = new Map<number, Followed<C>>()
+  #lease = 0
 
-  #isLeased = false
-
-  constructor(options: GroupCopiesOptions) {
+  constructor(options: GroupCopiesOptions<C>) {
     this.#options = options
   }
 
   /** From now on, nodes retain the entries after a copy, so that it can be extended. */
   takeLeases(): void {
-    this.#isLeased = true
+    this.#lease = randomInt(1, LEASE_IDS)
   }
 
   get size(): number {
     return this.#copies.size
   }
 
-  get(group: number): StoredCopy | undefined {
-    return this.#copies.get(group)
+  get(group: number): C | undefined {
+    return this.#copies.get(group)?.copy
   }
 
   /**
@@ -56,14 +67,21 @@ export class GroupCopies {
    *
    * @param check may reject the copy with a MillraceError, so that the next node is asked
    */
-  copy<T>(plan: GroupPlan, check: (copy: StoredCopy) => Promise<T>): Promise<T | NoNodeHelped> {
-    const { folder, nodes, onProgress } = this.#options
+  copy<T>(plan: GroupPlan, check: (copy: C) => Promise<T>): Promise<T | NoNodeHelped> {
+    const { begin, nodes, onProgress } = this.#options
+    const { group, topic, partition } = plan
     return nodes.first(plan.urls, async source => {
-      this.forget(plan.group)
-      const stored = await this.#fetch(source, plan, undefined, copy => StoredCopy.of(folder, plan, copy))
-      const result = await check(stored)
-      stored.source = source.name
-      this.#copies.set(plan.group, stored)
+      this.forget(group)
+      const copy = await this.#fetch(source, group, undefined, async ({ base, point, stateHash, ...parts }) => {
+        if (point === undefined) throw incomplete('it has no point')
+        const snapshot = { point, stateHash, hasKept: parts.kept !== undefined }
+        const begun = await begin({ group, topic, partition, base, snapshot })
+        for (const part of ['state', 'kept', 'frames'] as const) if (parts[part]) await begun.add(part, parts[part])
+        if (begun.end.index !== point.index) throw incomplete(`it ends at entry ${begun.end.index}`)
+        return begun
+      })
+      const result = await check(copy)
+      this.#copies.set(group, { copy, source: source.name, currentMs: performance.now() })
       onProgress()
       return result
     })
@@ -72,24 +90,29 @@ export class GroupCopies {
   /**
    * Adds later frames to the copy of a Raft group. One without a copy is fetched from its first entry.
    *
-   * @param until the last index; default: what the node has applied
+   * @param until the last entry; default: what the node has applied
    */
-  async extend(plan: GroupPlan, until?: number): Promise<NoNodeHelped | undefined> {
-    const { folder, nodes } = this.#options
-    const { group, urls } = plan
-    const preferred = urls.filter(url => url === this.#copies.get(group)?.source)
-    const failure = await nodes.first([...preferred, ...urls], source => {
-      const after = this.#copies.get(group)?.end.index ?? BIRTH_INDEX
-      return this.#fetch(source, plan, { after, until }, async ({ base, frames }) => {
-        const stored = this.#copies.get(group) ?? (await StoredCopy.empty(folder, plan, base))
-        this.#copies.set(group, stored)
-        await stored.extend(frames)
-        stored.source = source.name
-        if (stored.end.index !== (until ?? stored.end.index))
-          throw new MillraceError(
-            'INTERNAL',
-            `${source.url} has sent the entries up to ${stored.end.index}, not ${until}`,
-          )
+  async extend(plan: GroupPlan, until?: CutEntry): Promise<NoNodeHelped | undefined> {
+    const { begin, isContinuous, nodes } = this.#options
+    const { group, topic, partition, urls } = plan
+    const startedMs = performance.now()
+    const known = this.#copies.get(group)
+    if (isContinuous && until !== undefined && known !== undefined && endsWith(known.copy, until)) {
+      known.currentMs = startedMs
+      return undefined
+    }
+    const failure = await nodes.first([...urls.filter(url => url === known?.source), ...urls], source => {
+      const after = this.get(group)?.end.index ?? BIRTH_INDEX
+      return this.#fetch(source, group, { after, until: until?.index }, async ({ base, frames }) => {
+        const copy = this.get(group) ?? (await begin({ group, topic, partition, base, snapshot: undefined }))
+        const followed = { copy, source: source.name, currentMs: known?.currentMs ?? startedMs }
+        this.#copies.set(group, followed)
+        await copy.add('frames', frames)
+        if (until !== undefined && !endsWith(copy, until)) {
+          const [sent, wanted] = [copy.end, until].map(({ index, term }) => `entry ${index} of term ${term}`)
+          throw incomplete(`the copy from ${source.url} ends with ${sent}, not with ${wanted}`)
+        }
+        followed.currentMs = startedMs
       })
     })
     return failure instanceof NoNodeHelped ? failure : undefined
@@ -100,35 +123,31 @@ export class GroupCopies {
     this.#copies.delete(group)
   }
 
-  /** Removes the files of all other Raft groups, such as those of deleted topics. */
-  async dropAllBut(groups: ReadonlySet<number>): Promise<void> {
-    for (const group of this.#asked)
-      if (!groups.has(group))
-        for (const file of Object.values(groupFiles(group))) await this.#options.folder.delete(file)
+  /** Forgets all other Raft groups, such as those of deleted topics. */
+  keepOnly(plans: readonly GroupPlan[]): void {
+    for (const group of new Set(this.#copies.keys()).difference(new Set(plans.map(plan => plan.group))))
+      this.forget(group)
   }
 
   async #fetch<T>(
     source: BackupSource,
-    { group }: GroupPlan,
+    group: number,
     range: FrameRange | undefined,
     use: (copy: GroupCopy) => Promise<T>,
   ): Promise<T> {
-    const { clusterId, signal, onProgress } = this.#options
-    this.#asked.add(group)
+    const { clusterId, isContinuous = false, ready, signal, onProgress } = this.#options
+    await ready?.()
     let received = 0
-    const count = (bytes: number): void => {
+    const onBytes = (bytes: number): void => {
       received += bytes
       this.bytes += bytes
       onProgress()
     }
-    const request = { group, range, lease: this.#isLeased ? this.#lease : 0, onBytes: count }
+    const isBehind = performance.now() - (this.#copies.get(group)?.currentMs ?? performance.now()) > BEHIND_MS_MAX
+    const request = { group, range, lease: isBehind ? 0 : this.#lease, keepLease: isContinuous, onBytes }
     try {
       return await withGroupCopy(source, request, signal, copy => {
-        if (copy.clusterId !== clusterId)
-          throw new BackupError(
-            'SOURCE_FAILED',
-            `${source.url} belongs to cluster ${copy.clusterId}, not to ${clusterId}`,
-          )
+        if (copy.clusterId !== clusterId) throw otherCluster(source.url, copy.clusterId, clusterId)
         this.version = copy.version
         return use(copy)
       })
@@ -137,4 +156,12 @@ export class GroupCopies {
       throw error
     }
   }
+}
+
+function endsWith({ end }: Copy, { index, term }: CutEntry): boolean {
+  return end.index === index && end.term === term
+}
+
+export function otherCluster(url: string, found: string, expected: string): BackupError {
+  return new BackupError('SOURCE_FAILED', `${url} belongs to cluster ${found}, not to ${expected}`)
 }

@@ -53,16 +53,18 @@ export interface BackupSource {
   readonly name: string
   readonly url: string
   readonly credentials: Credentials
+  /** A shorter time limit for a first answer that needs little work. */
+  readonly answerMs?: number
 }
 
 export async function clusterAddresses(
-  { name, url, credentials }: BackupSource,
+  { name, url, credentials, answerMs = SILENCE_MS }: BackupSource,
   signal: AbortSignal,
 ): Promise<ClusterAddresses> {
   try {
     const { clusterId, node, nodes } = await clusterClient(url, credentials).describeCluster(
       {},
-      { signal, timeoutMs: SILENCE_MS },
+      { signal, timeoutMs: answerMs },
     )
     const addresses = nodes.map(({ node, clientUrl, reachable }) => ({ node, url: clientUrl, reachable }))
     return { clusterId, nodes: addresses, asked: { node, url: name } }
@@ -95,23 +97,31 @@ export async function receiversOf(
   return found
 }
 
-/** The commit index of each Raft group at one instant. */
+export interface CutEntry {
+  readonly index: number
+  readonly term: number
+}
+
+/** The last committed entry of each Raft group at one instant. */
 export interface Cut {
   readonly timeMs: number
-  readonly indexes: ReadonlyMap<number, number>
+  readonly commits: ReadonlyMap<number, CutEntry>
 }
 
 /** Makes one attempt. @param topics undefined for all @throws MillraceError */
 export async function takeCut(
-  { url, credentials }: BackupSource,
+  { url, credentials, answerMs = SILENCE_MS }: BackupSource,
   topics: ReadonlySet<number> | undefined,
   holdMs: number,
   signal: AbortSignal,
 ): Promise<Cut> {
   try {
     const request = { topicIds: Array.from(topics ?? [], BigInt), holdMs }
-    const { time, commits } = await backupClient(url, credentials).takeCut(request, { signal, timeoutMs: SILENCE_MS })
-    return { timeMs: Number(time), indexes: new Map(commits.map(({ group, index }) => [Number(group), Number(index)])) }
+    const { time, commits } = await backupClient(url, credentials).takeCut(request, { signal, timeoutMs: answerMs })
+    const entries = commits.map(
+      ({ group, index, term }) => [Number(group), { index: Number(index), term: Number(term) }] as const,
+    )
+    return { timeMs: Number(time), commits: new Map(entries) }
   } catch (error) {
     throw toMillraceError(error)
   }
@@ -142,6 +152,8 @@ export interface CopyRequest {
   readonly range: FrameRange | undefined
   /** Unless 0, the node retains the entries that it has not sent yet. */
   readonly lease: number
+  /** Whether the lease outlasts a range with an end. */
+  readonly keepLease: boolean
   readonly onBytes: (bytes: number) => void
 }
 
@@ -151,8 +163,8 @@ export interface CopyRequest {
  * @throws MillraceError UNREACHABLE, CONNECTION_LOST, and the node's errors
  */
 export async function withGroupCopy<T>(
-  { url, credentials }: BackupSource,
-  { group, range, lease, onBytes }: CopyRequest,
+  { url, credentials, answerMs = SILENCE_MS }: BackupSource,
+  { group, range, lease, keepLease, onBytes }: CopyRequest,
   signal: AbortSignal,
   use: (copy: GroupCopy) => Promise<T>,
 ): Promise<T> {
@@ -162,6 +174,7 @@ export async function withGroupCopy<T>(
     group: BigInt(group),
     withKept: true,
     lease,
+    keepLease,
     ...(range && { after: BigInt(range.after) }),
     ...(range?.until !== undefined && { until: BigInt(range.until) }),
   })
@@ -169,15 +182,15 @@ export async function withGroupCopy<T>(
   const responses = clusterClient(url, credentials).backUpGroup(request, options)[Symbol.asyncIterator]()
   const parts = new Parts(responses, silence, url, onBytes)
   try {
-    return await use(await openCopy(parts, url))
+    return await use(await openCopy(parts, url, range === undefined ? SILENCE_MS : answerMs))
   } finally {
     silence.end()
     over.abort()
   }
 }
 
-async function openCopy(parts: Parts, url: string): Promise<GroupCopy> {
-  const first = await parts.take()
+async function openCopy(parts: Parts, url: string, answerMs: number): Promise<GroupCopy> {
+  const first = await parts.take(answerMs)
   if (first?.case !== 'head') throw new MillraceError('INTERNAL', `${url} did not begin a backup with its head`)
   const head = first.value
   return {
@@ -214,17 +227,17 @@ class Parts {
     this.#url = url
   }
 
-  async take(): Promise<Part | undefined> {
+  async take(limitMs: number = SILENCE_MS): Promise<Part | undefined> {
     const held = this.#held
     this.#held = undefined
     if (held !== undefined) return held
-    this.#silence.begin()
+    this.#silence.begin(limitMs)
     try {
       const result = await this.#responses.next()
       return result.done === true ? undefined : result.value.part
     } catch (error) {
       if (!this.#silence.signal.aborted) throw toMillraceError(error)
-      throw new MillraceError('CONNECTION_LOST', `${this.#url} sent nothing for ${SILENCE_MS / 1000} s`, {
+      throw new MillraceError('CONNECTION_LOST', `${this.#url} sent nothing for ${limitMs / 1000} s`, {
         cause: error,
       })
     } finally {
@@ -255,8 +268,8 @@ class SilenceTimer {
     return this.#controller.signal
   }
 
-  begin(): void {
-    this.#timer = setTimeout(() => this.#controller.abort(), SILENCE_MS)
+  begin(limitMs: number): void {
+    this.#timer = setTimeout(() => this.#controller.abort(), limitMs)
   }
 
   end(): void {

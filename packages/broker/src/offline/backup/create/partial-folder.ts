@@ -1,20 +1,12 @@
 /**
  * A folder that gets its final name once everything in it is durable. Until then its name ends with `.partial`.
  */
-import { createHash } from 'node:crypto'
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { errnoOf, lacksSpace, nodeDisk, spaceLack } from '@millrace/log-store'
 import { exists } from '../../../base/support/durable-file.ts'
 import { BackupError } from '../backup-error.ts'
-
-/** Size and checksum of the data that was written. */
-export interface WrittenFile {
-  readonly bytes: number
-  readonly sha256: string
-}
-
-type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
+import type { Pieces } from './copy.ts'
 
 export class PartialFolder {
   readonly path: string
@@ -45,7 +37,7 @@ export class PartialFolder {
   }
 
   /** Replaces a file. Durable when the promise resolves. */
-  write(name: string, pieces: Pieces): Promise<WrittenFile> {
+  write(name: string, pieces: Pieces): Promise<void> {
     return this.#write(name, 'w', pieces)
   }
 
@@ -58,13 +50,11 @@ export class PartialFolder {
     await this.#write(name, 'r+', [])
   }
 
-  async #write(name: string, flags: 'w' | 'a' | 'r+', pieces: Pieces): Promise<WrittenFile> {
-    const hash = createHash('sha256')
+  async #write(name: string, flags: 'w' | 'a' | 'r+', pieces: Pieces): Promise<void> {
     let bytes = 0
     const file = await open(join(this.path, name), flags, 0o600)
     try {
       for await (const piece of pieces) {
-        if (flags === 'w') hash.update(piece)
         await writeAll(file, piece)
         bytes += piece.length
       }
@@ -76,7 +66,6 @@ export class PartialFolder {
     } finally {
       await file.close()
     }
-    return { bytes, sha256: hash.digest('hex') }
   }
 
   async delete(name: string): Promise<void> {

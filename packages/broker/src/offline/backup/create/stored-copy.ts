@@ -7,116 +7,108 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
-import type { BaseRecord, LogPosition } from '@millrace/log-store'
-import { FrameKind, MillraceError } from '@millrace/record'
+import type { LogPosition } from '@millrace/log-store'
 import type { StoredState } from '@millrace/topics'
 import { encodeStateSnapshot, GroupReplay, readState } from '@millrace/topics/offline'
 import { BackupError } from '../backup-error.ts'
 import { FrameScanner } from '../frame-scanner.ts'
 import { scanGroup } from '../group-scan.ts'
-import { type BackupGroup, groupFiles, partsOf, positionOf } from '../manifest.ts'
-import type { GroupPlan } from './backup-plan.ts'
-import type { GroupCopy } from './group-source.ts'
-import type { PartialFolder, WrittenFile } from './partial-folder.ts'
+import { type BackupGroup, baseText, groupFiles, partsOf, positionOf } from '../manifest.ts'
+import { type Copy, type CopyHead, type CopyPart, FrameChain, incomplete, type Pieces } from './copy.ts'
+import type { PartialFolder } from './partial-folder.ts'
 
-type Pieces = AsyncIterable<Uint8Array>
-
-/** The state file, and the end of the frames that it covers. */
-interface StateFile extends WrittenFile {
+/** The position of the state file, and the end of the frames that it covers. */
+interface StatePoint {
   readonly point: LogPosition
   readonly hash: number
   readonly framesBytes: number
 }
 
-export class StoredCopy {
-  /** The address of the node that has sent the last frames, and retains the next ones. */
-  source = ''
+export class StoredCopy implements Copy {
   readonly #folder: PartialFolder
-  readonly #name: Omit<GroupPlan, 'urls'>
+  readonly #head: CopyHead
   readonly #files: ReturnType<typeof groupFiles>
-  readonly #base: BaseRecord
-  readonly #framesHash = createHash('sha256')
+  readonly #chain: FrameChain
+  readonly #hashes = { state: createHash('sha256'), kept: createHash('sha256'), frames: createHash('sha256') }
   #framesBytes = 0
-  #end: LogPosition
   /** Undefined for a Raft group that is fetched from its first entry, until it is verified. */
-  #state: StateFile | undefined
-  #kept: WrittenFile | undefined
+  #state: StatePoint | undefined
   #verified: BackupGroup | undefined
 
-  private constructor(folder: PartialFolder, { group, topic, partition }: GroupPlan, base: BaseRecord) {
+  private constructor(folder: PartialFolder, head: CopyHead) {
+    const { group, snapshot } = head
     this.#folder = folder
-    this.#name = { group, topic, partition }
+    this.#head = head
     this.#files = groupFiles(group)
-    this.#base = base
-    this.#end = base
+    this.#chain = new FrameChain(head)
+    this.#state = snapshot && { point: snapshot.point, hash: snapshot.stateHash, framesBytes: 0 }
   }
 
   /** Replaces the files of a Raft group by an empty log. */
-  static async empty(folder: PartialFolder, plan: GroupPlan, base: BaseRecord): Promise<StoredCopy> {
-    const stored = new StoredCopy(folder, plan, base)
-    await folder.delete(stored.#files.kept)
-    await folder.write(stored.#files.frames, [])
+  static async begin(folder: PartialFolder, head: CopyHead): Promise<StoredCopy> {
+    const stored = new StoredCopy(folder, head)
+    for (const file of Object.values(stored.#files)) await folder.delete(file)
+    await folder.append(stored.#files.frames, [])
     return stored
   }
 
-  /** Replaces the files of a Raft group by what a node sends. @throws MillraceError */
-  static async of(folder: PartialFolder, plan: GroupPlan, copy: GroupCopy): Promise<StoredCopy> {
-    const stored = await StoredCopy.empty(folder, plan, copy.base)
-    const state = await folder.write(stored.#files.state, copy.state)
-    stored.#kept = copy.kept && (await folder.write(stored.#files.kept, copy.kept))
-    await stored.#append(copy.frames, true)
-    if (stored.#end.index !== copy.point?.index) throw incomplete(`it ends at entry ${stored.#end.index}`)
-    stored.#state = { ...state, point: copy.point, hash: copy.stateHash, framesBytes: stored.#framesBytes }
-    return stored
-  }
-
-  /** The position of the last frame. */
   get end(): LogPosition {
-    return this.#end
+    return this.#chain.end
   }
 
-  /** Adds the frames after `end`. @throws MillraceError RANGE_DAMAGED if the Raft group must be copied again */
-  extend(pieces: Pieces): Promise<void> {
-    return this.#append(pieces, false)
+  add(part: CopyPart, pieces: Pieces): Promise<void> {
+    return this.#folder.append(this.#files[part], this.#hashed(part, part === 'frames' ? this.#frames(pieces) : pieces))
   }
 
   /** The state after the last frame. @throws MillraceError if the files are not intact */
   async state(): Promise<StoredState> {
     const copied = await this.#copiedState()
-    if (copied !== undefined && this.#state!.point.index === this.#end.index) return copied
-    const replay = new GroupReplay(this.#name.group, this.#base, copied)
-    const scanner = new FrameScanner(this.#name.group, this.#state?.point ?? this.#base)
+    if (copied !== undefined && this.#state!.point.index === this.end.index) return copied
+    const replay = new GroupReplay(this.#head.group, this.#head.base, copied)
+    const scanner = new FrameScanner(this.#head.group, this.#state?.point ?? this.#head.base)
     for await (const chunk of this.#read('frames', this.#state?.framesBytes)) {
       const frames = scanner.push(chunk)
       if (frames.length > 0) replay.apply(frames)
     }
-    if (scanner.at.index !== this.#end.index) throw this.#faultyDisk('frames')
-    const state = { applied: { index: this.#end.index, term: this.#end.term }, entries: replay.stateEntries() }
-    const written = await this.#folder.write(this.#files.state, encodeStateSnapshot(state.applied, state.entries))
-    this.#state = { ...written, point: this.#end, hash: replay.stateHash(), framesBytes: this.#framesBytes }
+    if (scanner.at.index !== this.end.index) throw this.#faultyDisk('frames')
+    const state = { applied: { index: this.end.index, term: this.end.term }, entries: replay.stateEntries() }
+    this.#hashes.state = createHash('sha256')
+    await this.#folder.write(
+      this.#files.state,
+      this.#hashed('state', encodeStateSnapshot(state.applied, state.entries)),
+    )
+    this.#state = { point: this.end, hash: replay.stateHash(), framesBytes: this.#framesBytes }
     return state
   }
 
   /** Reads all files back. @throws MillraceError if a node has sent damaged data; BackupError DAMAGED */
   async verify(): Promise<BackupGroup> {
-    if (this.#verified?.point.index === this.#end.index) return this.#verified
-    if (this.#state?.point.index !== this.#end.index) await this.state()
-    await this.#folder.sync(this.#files.frames)
-    const [base, { point, hash: stateHash }] = [this.#base, this.#state!]
-    const extent = { group: this.#name.group, base, point, stateHash, hasKept: this.#kept !== undefined }
-    const scan = await scanGroup(this.#folder.path, extent)
-    const written = { state: this.#state, kept: this.#kept, frames: { sha256: this.#framesHash.copy().digest('hex') } }
+    if (this.#verified?.point.index === this.end.index) return this.#verified
+    if (this.#state?.point.index !== this.end.index) await this.state()
+    const [{ group, topic, partition, base, snapshot }, { point, hash: stateHash }] = [this.#head, this.#state!]
+    const scan = await scanGroup(this.#folder.path, {
+      group,
+      base,
+      point,
+      stateHash,
+      hasKept: snapshot?.hasKept === true,
+    })
     for (const part of partsOf(scan)) {
+      await this.#folder.sync(this.#files[part])
       // The scan of a damaged kept-file archive stops early, so its hash cannot be compared.
-      if (scan[part]!.sha256 !== written[part]!.sha256 && !(part === 'kept' && scan.damage.length > 0))
+      if (
+        scan[part]!.sha256 !== this.#hashes[part].copy().digest('hex') &&
+        !(part === 'kept' && scan.damage.length > 0)
+      )
         throw this.#faultyDisk(part)
     }
     if (scan.damage[0] !== undefined) throw incomplete(scan.damage[0].what)
     const { state, frames, kept, configuration } = scan
-    const baseConfiguration = Buffer.from(base.configuration).toString('base64')
     this.#verified = {
-      ...this.#name,
-      base: { ...positionOf(base), configuration: baseConfiguration, configurationIndex: base.configurationIndex },
+      group,
+      topic,
+      partition,
+      base: baseText(base),
       point: positionOf(point),
       configuration,
       frames,
@@ -126,23 +118,20 @@ export class StoredCopy {
     return this.#verified
   }
 
-  /** @param hasState whether the copied state covers these frames. A replay cannot undo the entries of a lost range */
-  async #append(pieces: Pieces, hasState: boolean): Promise<void> {
-    await this.#folder.append(this.#files.frames, this.#checked(pieces, hasState))
+  async *#frames(pieces: Pieces): AsyncGenerator<Uint8Array> {
+    for await (const { piece, frames } of this.#chain.checked(pieces)) {
+      yield piece
+      this.#framesBytes += piece.length
+      // A node ends a piece at the point of its state.
+      if (this.#state !== undefined && frames.at(-1)?.header.index === this.#state.point.index)
+        this.#state = { ...this.#state, framesBytes: this.#framesBytes }
+    }
   }
 
-  async *#checked(pieces: Pieces, hasState: boolean): AsyncGenerator<Uint8Array> {
+  async *#hashed(part: CopyPart, pieces: Pieces): AsyncGenerator<Uint8Array> {
     for await (const piece of pieces) {
-      const scanner = new FrameScanner(this.#name.group, this.#end)
-      const frames = scanner.push(Buffer.from(piece.buffer, piece.byteOffset, piece.length))
-      scanner.end()
-      if (scanner.fault !== undefined) throw incomplete(scanner.fault)
-      if (!hasState && frames.some(({ header: { kind } }) => kind === FrameKind.lostRange || kind === FrameKind.filler))
-        throw new MillraceError('RANGE_DAMAGED', 'entries were abandoned during the backup')
       yield piece
-      this.#framesHash.update(piece)
-      this.#framesBytes += piece.length
-      this.#end = scanner.at
+      this.#hashes[part].update(piece)
     }
   }
 
@@ -159,12 +148,8 @@ export class StoredCopy {
     return createReadStream(join(this.#folder.path, this.#files[part]), { start })
   }
 
-  #faultyDisk(part: 'state' | 'frames' | 'kept'): BackupError {
+  #faultyDisk(part: CopyPart): BackupError {
     const path = join(this.#folder.path, this.#files[part])
     return new BackupError('DAMAGED', `${path} differs from what was written: the disk is faulty`)
   }
-}
-
-function incomplete(what: string): MillraceError {
-  return new MillraceError('INTERNAL', `a node sent incomplete data: ${what}`)
 }
