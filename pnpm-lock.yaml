@@ -96,6 +96,9 @@ catalogs:
     ai:
       specifier: 7.1.5
       version: 7.1.5
+    aws4fetch:
+      specifier: 1.0.20
+      version: 1.0.20
     axe-core:
       specifier: 4.14.1
       version: 4.14.1
@@ -226,6 +229,9 @@ importers:
       asn1js:
         specifier: ^4.1.0
         version: 4.1.0
+      aws4fetch:
+        specifier: 1.0.20
+        version: 1.0.20
       commander:
         specifier: 15.1.0
         version: 15.1.0
@@ -262,6 +268,9 @@ importers:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
+      '@millrace/broker':
+        specifier: workspace:*
+        version: link:../packages/broker
       '@millrace/cli':
         specifier: workspace:*
         version: link:../packages/cli
@@ -469,6 +478,9 @@ importers:
       '@prometheus-io/client':
         specifier: 'catalog:'
         version: 0.16.1
+      aws4fetch:
+        specifier: 'catalog:'
+        version: 1.0.20
       jose:
         specifier: 'catalog:'
         version: 6.3.1
@@ -990,6 +1002,9 @@ importers:
       ai:
         specifier: 'catalog:'
         version: 7.1.5(zod@4.6.7)
+      aws4fetch:
+        specifier: 'catalog:'
+        version: 1.0.20
       axe-core:
         specifier: 'catalog:'
         version: 4.14.1
@@ -2566,6 +2581,9 @@ packages:
   avsc@5.7.9:
     resolution: {integrity: sha512-yOA4wFeI7ET3v32Di/sUybQ+ttP20JHSW3mxLuNGeO0uD6PPcvLrIQXSvy/rhJOWU5JrYh7U4OHplWMmtAtjMg==}
     engines: {node: '>=0.11'}
+
+  aws4fetch@1.0.20:
+    resolution: {integrity: sha512-/djoAN709iY65ETD6LKCtyyEI04XIBP5xVvfmNxsEP0uJB5tyaGBztSryRr4HqMStr9R06PisQE7m9zDTXKu6g==}
 
   axe-core@4.14.1:
     resolution: {integrity: sha512-FHfa+lmNjQZfJz1q8wKqIDwC6DExcHt/pkjNQb09a3NPjCKg2rhu5qb2S4r76ASyFNNtuFooJpZe37OgudVGtQ==}
@@ -4763,6 +4781,8 @@ snapshots:
   atomic-sleep@1.0.0: {}
 
   avsc@5.7.9: {}
+
+  aws4fetch@1.0.20: {}
 
   axe-core@4.14.1: {}
 

@@ -40,6 +40,7 @@ catalog:
   '@types/react-dom': 19.3.0
   '@vitest/coverage-v8': 5.1.2
   ai: 7.1.5
+  aws4fetch: 1.0.20
   axe-core: 4.14.1
   commander: 15.1.0
   croner: 11.2.0
