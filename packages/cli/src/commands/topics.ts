@@ -1,4 +1,4 @@
-/** `millrace topics`: create, list, describe, change, trim and delete topics. */
+/** `millrace topics`: create, list, describe, change, copy, trim and delete topics. */
 import { formatSize } from '@millrace/broker/text'
 import { type Partition, type Topic, TopicService } from '@millrace/proto'
 import {
@@ -21,6 +21,7 @@ import { outboxLines } from '../reports/outbox-report.ts'
 import { formatBytes, formatCount, formatCounted, formatDuration, parseCount } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { copyCommand } from './topics-copy.ts'
 
 interface CreateOptions extends JsonFlags {
   readonly ifNotExists?: boolean
@@ -33,7 +34,7 @@ interface TrimOptions extends JsonFlags {
 }
 
 export function topicsCommand(terminal: Terminal): Command {
-  const topics = new Command('topics').description('create, list, describe, change, trim and delete topics')
+  const topics = new Command('topics').description('create, list, describe, change, copy, trim and delete topics')
   topics.addCommand(createCommand(terminal))
   topics.addCommand(alterCommand(terminal))
   topics.addCommand(
@@ -75,6 +76,7 @@ export function topicsCommand(terminal: Terminal): Command {
       }),
   )
   topics.addCommand(trimCommand(terminal))
+  topics.addCommand(copyCommand(terminal))
   return topics
 }
 
