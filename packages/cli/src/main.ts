@@ -14,6 +14,8 @@ const { respectNohup } = await import('./process/hang-up.ts')
 respectNohup()
 collectYoungBuffersFirst()
 useCompileCache()
+// The backup commands pass all data through buffers, as a node does.
+if (process.argv[2] === 'backup') (await import('./process/buffer-sweep.ts')).sweepYoungBuffers('backup')
 // Imported after useCompileCache(), so that these modules load from the compile cache.
 const { runProgram } = await import('./program.ts')
 const { processTerminal } = await import('./terminal/terminal.ts')

@@ -2,21 +2,31 @@
  * `millrace backup`: backs up a running cluster, verifies a backup, and restores it into a new cluster's data folders.
  */
 
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import { Command } from 'commander'
+import { type CutFlags, cutOptions, topicOption } from '../options/archive-options.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../options/common-options.ts'
 import { addSettingOptions, type SettingFlags } from '../options/node-settings.ts'
 import { stopSignal } from '../process/stop-signal.ts'
-import { extentOf, ProgressLine, printReport } from '../reports/backup-report.ts'
+import { copyingLine, extentOf, ProgressLine, printReport, shareOf } from '../reports/backup-report.ts'
+import { expiryLines, replicationLines } from '../reports/restore-notes.ts'
 import { mismatchLines } from '../reports/result-mismatches.ts'
 import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { EXIT, type ExitCode } from '../terminal/exit-code.ts'
-import { formatBytes } from '../terminal/quantities.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { archiveCommands, fetchInto } from './backup-archive.ts'
+import { withExitCode } from './backup-errors.ts'
 import { isCertifiedFor, newCertificates } from './certificate-files.ts'
 
 interface CreateFlags extends ClusterFlags {
   readonly out: string
   readonly topic?: readonly string[]
+  readonly json?: boolean
+}
+
+interface VerifyFlags extends CutFlags {
   readonly json?: boolean
 }
 
@@ -26,23 +36,28 @@ interface RestoreFlags extends SettingFlags {
 }
 
 export function backupCommand(terminal: Terminal, setExitCode: (code: ExitCode) => void): Command {
-  const backup = new Command('backup').description('create, verify and restore backups')
+  const backup = new Command('backup').description('archive a cluster, and create, verify and restore backups')
+  for (const command of archiveCommands(terminal, setExitCode)) backup.addCommand(command)
   backup.addCommand(
     addClusterOptions(
       new Command('create')
         .description('copy topics and records of a running cluster into a folder, while appends continue')
         .requiredOption('--out <DIR>', 'the folder to create; it must not exist')
-        .option('--topic <NAME>', 'only this topic; repeatable (default: all)', addName)
+        .addOption(topicOption('only this topic; repeatable (default: all)'))
         .addOption(jsonOption('print the manifest as JSON')),
     ).action((flags: CreateFlags) => withExitCode(create(terminal, flags))),
   )
   backup.addCommand(
-    new Command('verify')
+    cutOptions()
+      .reduce((command, option) => command.addOption(option.helpGroup('Archive:')), new Command('verify'))
       .description('check every byte of a backup; exit code 1 if anything is damaged')
-      .argument('<DIR>', 'a backup; nothing in it is changed')
+      .argument('<DIR>', 'a backup, or an archive, of which one cut is fetched into a temporary folder')
       .addOption(jsonOption())
-      .action(async (dir: string, { json }: { readonly json?: boolean }) => {
-        if (!(await withExitCode(verify(terminal, dir, json === true)))) setExitCode(EXIT.failed)
+      .action(async (dir: string, { json = false, ...flags }: VerifyFlags) => {
+        const work = /^[a-z\d]+:\/\//i.test(dir)
+          ? verifyCut(terminal, dir, json, flags)
+          : verifyFolder(terminal, dir, json, flags)
+        if (!(await withExitCode(work))) setExitCode(EXIT.failed)
       }),
   )
   backup.addCommand(
@@ -59,10 +74,6 @@ export function backupCommand(terminal: Terminal, setExitCode: (code: ExitCode) 
   return backup
 }
 
-function addName(name: string, before: readonly string[] = []): readonly string[] {
-  return [...before, name]
-}
-
 async function create(terminal: Terminal, { out, topic, json, ...flags }: CreateFlags): Promise<void> {
   // Imported lazily, so that other commands start without loading the broker.
   const { createBackup } = await import('@millrace/broker')
@@ -76,13 +87,13 @@ async function create(terminal: Terminal, { out, topic, json, ...flags }: Create
       ...clientOptions,
       out,
       ...(topic === undefined ? {} : { topics: topic }),
-      onProgress: ({ groups, groupsTotal, bytes, warning = reported }) => {
+      onProgress: ({ warning = reported, ...copied }) => {
         if (warning !== reported) {
           progress.end()
           terminal.note(warning)
           reported = warning
         }
-        progress.show(`copying: ${groups} of ${groupsTotal} groups, ${formatBytes(bytes)}`)
+        progress.show(copyingLine(copied))
       },
       signal: stop.signal,
     })
@@ -105,16 +116,45 @@ async function create(terminal: Terminal, { out, topic, json, ...flags }: Create
   }
 }
 
+async function verifyCut(terminal: Terminal, address: string, json: boolean, flags: CutFlags): Promise<boolean> {
+  const folder = await mkdtemp(join(tmpdir(), 'millrace-verify-'))
+  try {
+    const out = join(folder, 'backup')
+    await fetchInto(terminal, address, out, flags)
+    // A signal must not end the process before the folder is removed.
+    using stop = stopSignal()
+    return await verify(terminal, out, json, address, stop.signal)
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+async function verifyFolder(terminal: Terminal, dir: string, json: boolean, flags: CutFlags): Promise<boolean> {
+  if (Object.keys(flags).length > 0)
+    throw new CliError(
+      `--at, --cluster-id, --topic and --key-file need an archive, such as file://${resolve(dir)}`,
+      EXIT.usage,
+    )
+  return await verify(terminal, dir, json, dir)
+}
+
 /** @returns whether the backup is intact */
-async function verify(terminal: Terminal, dir: string, json: boolean): Promise<boolean> {
+async function verify(
+  terminal: Terminal,
+  dir: string,
+  json: boolean,
+  name: string,
+  signal?: AbortSignal,
+): Promise<boolean> {
   const { verifyBackup } = await import('@millrace/broker')
   const progress = new ProgressLine(terminal)
   try {
-    const report = await verifyBackup(dir, { onProgress: percent(progress, `verifying ${dir}`) })
+    const report = await verifyBackup(dir, { onProgress: percent(progress, `verifying ${name}`) })
+    if (signal?.aborted) throw new Interrupted()
     progress.end()
     const whole = report.damage.length === 0
-    if (json) terminal.print(JSON.stringify({ folder: dir, whole, ...report }))
-    else printReport(terminal, dir, report)
+    if (json) terminal.print(JSON.stringify({ folder: name, whole, ...report }))
+    else printReport(terminal, name, report)
     return whole
   } finally {
     progress.end()
@@ -127,11 +167,12 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
   const config = loadConfig({ ...(file === undefined ? {} : { file }), env: process.env, flags: set })
   const progress = new ProgressLine(terminal)
   try {
-    const { clusterId, manifest, groups, mismatches, lostForks } = await restoreBackup(dir, config, {
+    const restored = await restoreBackup(dir, config, {
       ...(asked === undefined ? {} : { clusterId: asked }),
       onProgress: percent(progress, `verifying ${dir}`),
     })
     progress.end()
+    const { clusterId, manifest, groups, mismatches, lostForks } = restored
     const { node, dataDir } = config
     if (json === true)
       terminal.print(
@@ -143,11 +184,15 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
           ...timesOf(manifest),
           mismatches,
           lostForks,
+          loweredTopics: restored.loweredTopics,
+          expiredTopics: restored.expiredTopics,
+          topicsWithExpiredStreams: restored.topicsWithExpiredStreams,
         }),
       )
     else
       terminal.print(`${dataDir}: node ${node} of cluster ${clusterId}, ${groups.length} groups; ${extentOf(manifest)}`)
     for (const line of mismatchLines(mismatches, lostForks)) terminal.note(line)
+    for (const line of [...replicationLines(restored), ...expiryLines(restored)]) terminal.note(line)
     if (config.tls.cert !== '' && !isCertifiedFor(config.tls, clusterId))
       terminal.note(`before serve, ${newCertificates(clusterId)}`)
     if (asked === undefined && config.cluster.nodes.length > 1)
@@ -164,24 +209,5 @@ function timesOf({ startedAt, finishedAt }: { readonly startedAt: string; readon
 }
 
 function percent(progress: ProgressLine, what: string): (read: number, total: number) => void {
-  return (read, total) => {
-    const share = total === 0 ? 100 : Math.floor((100 * read) / total)
-    progress.show(`${what}: ${share} %, ${formatBytes(read)} of ${formatBytes(total)}`)
-  }
-}
-
-const EXIT_OF: Readonly<Record<string, ExitCode>> = {
-  OUT_EXISTS: EXIT.usage,
-  NOT_A_BACKUP: EXIT.usage,
-  UNKNOWN_TOPIC: EXIT.usage,
-}
-
-/** Converts a BackupError into a CliError with the matching exit code. */
-async function withExitCode<T>(work: Promise<T>): Promise<T> {
-  try {
-    return await work
-  } catch (error) {
-    if (!(error instanceof Error) || error.name !== 'BackupError' || !('code' in error)) throw error
-    throw new CliError(error.message, EXIT_OF[String(error.code)] ?? EXIT.failed, { cause: error })
-  }
+  return (read, total) => progress.show(`${what}: ${shareOf(read, total)}`)
 }

@@ -1,6 +1,6 @@
 /**
  * Forces a minor GC whenever buffer memory has grown by 24 MiB. V8 would wait for about 64 MiB, which the allocator
- * never returns (docs/decisions/0015-young-buffers.md). Use it only in a process dedicated to a node.
+ * never returns (docs/decisions/0015-young-buffers.md). Use it only in a process dedicated to a node or a backup.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -11,16 +11,24 @@ import { setTimeout } from '@millrace/record/real-timers'
  * promoted.
  */
 const GROWTH_BYTES_MAX = 24 * 1_048_576
-/** The polling interval backs off while buffer memory hardly changes. */
-const INTERVAL_MS = { min: 10, max: 320 }
+const INTERVAL_MS_MIN = 10
 
-export function sweepYoungBuffers(): void {
+const LIMITS = {
+  node: { intervalMsMax: 320, survivorBytesMax: Number.POSITIVE_INFINITY },
+  // A backup gets its data in bursts, and its small heap makes a full collection cheap.
+  backup: { intervalMsMax: 20, survivorBytesMax: 32 * 1_048_576 },
+} as const
+
+export function sweepYoungBuffers(kind: 'node' | 'backup'): void {
+  // The polling interval backs off while buffer memory hardly changes. Growth that survives minor GCs forces a full one.
+  const { intervalMsMax, survivorBytesMax } = LIMITS[kind]
   // After a burst, V8 would allocate writes and messages as old objects, which keep their buffers until a full collection.
   setFlagsFromString('--no-allocation-site-pretenuring')
   setFlagsFromString('--expose-gc')
-  const collect: (options: { type: 'minor' }) => void = runInNewContext('gc')
+  const collect: (options?: { type: 'minor' }) => void = runInNewContext('gc')
   let lastBytes = 0
   let grownBytes = 0
+  let liveBytes = 0
   const check = (waitedMs: number): void => {
     const bytes = getHeapStatistics().external_memory
     const growth = bytes - lastBytes
@@ -29,10 +37,14 @@ export function sweepYoungBuffers(): void {
     if (grownBytes >= GROWTH_BYTES_MAX) {
       collect({ type: 'minor' })
       grownBytes = 0
+      if (getHeapStatistics().external_memory > liveBytes + survivorBytesMax) {
+        collect()
+        liveBytes = getHeapStatistics().external_memory
+      }
     }
     const isFast = Math.abs(growth) > GROWTH_BYTES_MAX / 4
-    const nextMs = isFast ? INTERVAL_MS.min : Math.min(2 * waitedMs, INTERVAL_MS.max)
+    const nextMs = isFast ? INTERVAL_MS_MIN : Math.min(2 * waitedMs, intervalMsMax)
     setTimeout(() => check(nextMs), nextMs).unref()
   }
-  check(INTERVAL_MS.max)
+  check(intervalMsMax)
 }

@@ -1,5 +1,5 @@
 /** Progress and result output of the backup commands. */
-import type { BackupManifest, BackupReport } from '@millrace/broker'
+import type { BackupManifest, BackupProgress, BackupReport } from '@millrace/broker'
 import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -29,6 +29,14 @@ export class ProgressLine {
   end(): void {
     this.#terminal.live('')
   }
+}
+
+export function copyingLine({ groups, groupsTotal, bytes }: BackupProgress): string {
+  return `copying: ${groups} of ${groupsTotal} groups, ${formatBytes(bytes)}`
+}
+
+export function shareOf(bytes: number, total: number): string {
+  return `${total === 0 ? 100 : Math.floor((100 * bytes) / total)} %, ${formatBytes(bytes)} of ${formatBytes(total)}`
 }
 
 /** Summarises a backup in one line: partitions, topics, records and bytes. */

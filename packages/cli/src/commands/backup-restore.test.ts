@@ -1,0 +1,183 @@
+// @module-tag slow
+/** `backup restore` of real backups, with nodes in this process. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import {
+  createBackup,
+  initCluster,
+  initJoiningNode,
+  loadConfig,
+  type NodeConfig,
+  type RunningNode,
+  serveNode,
+  startBroker,
+} from '@millrace/broker'
+import { connect, text } from '@millrace/client'
+import { sleep } from '@millrace/record/real-timers'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { freePorts } from '../process/ports.ts'
+import { runProgram } from '../program.ts'
+import { streamTerminal } from '../terminal/terminal.ts'
+
+type Settings = Readonly<Record<string, string>>
+
+const PATIENCE = { timeout: 20_000, interval: 200 }
+
+let folder: string
+let backup: string
+let running: RunningNode[] = []
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'millrace-restore-'))
+  backup = join(folder, 'backup')
+})
+afterEach(async () => {
+  await stopAll()
+  rmSync(folder, { recursive: true })
+})
+
+async function run(...args: string[]): Promise<{ exitCode: number; stdout: string; stderr: string }> {
+  const seen = { stdout: '', stderr: '' }
+  const streamOf = (name: keyof typeof seen) =>
+    new PassThrough().on('data', (chunk: Buffer) => {
+      seen[name] += chunk
+    })
+  const terminal = streamTerminal(streamOf('stdout') as unknown as NodeJS.WriteStream, streamOf('stderr'))
+  const exitCode = await runProgram(args, terminal)
+  await terminal.flush()
+  return { exitCode, ...seen }
+}
+
+/** Settings of a cluster with these node numbers, on free ports and in new folders. */
+async function clusterSettings(...numbers: number[]): Promise<Settings[]> {
+  const addresses = (await freePorts(3 * numbers.length)).map(port => `127.0.0.1:${port}`)
+  const nodes = numbers.map((node, at) => ({
+    node,
+    clientUrl: `http://${addresses[3 * at]}`,
+    peerAddress: addresses[3 * at + 1],
+  }))
+  return numbers.map((node, at) => ({
+    node: String(node),
+    dataDir: mkdtempSync(join(folder, 'node-')),
+    'listen.client': addresses[3 * at]!,
+    'listen.peer': addresses[3 * at + 1]!,
+    'listen.admin': addresses[3 * at + 2]!,
+    'cluster.nodes': JSON.stringify(nodes),
+    'log.level': 'silent',
+  }))
+}
+
+const configOf = (flags: Settings): NodeConfig => loadConfig({ flags })
+const restore = (settings: Settings, ...args: string[]) =>
+  run('backup', 'restore', backup, ...Object.entries(settings).flatMap(pair => ['--set', pair.join('=')]), ...args)
+
+/** @returns the first node's URL */
+async function start(...settings: Settings[]): Promise<string> {
+  const onFatal = (error: Error): never => {
+    throw error
+  }
+  const nodes = await Promise.all(settings.map(each => serveNode(configOf(each), { onFatal })))
+  running.push(...nodes)
+  for (const { url } of nodes) await expect.poll(async () => (await fetch(`${url}/readyz`)).status, PATIENCE).toBe(200)
+  return nodes[0]!.url
+}
+
+async function stopAll(): Promise<void> {
+  await Promise.all(running.map(node => node.close()))
+  running = []
+}
+
+async function expectHealthy(url: string): Promise<void> {
+  await expect.poll(() => run('cluster', 'status', '--url', url), PATIENCE).toMatchObject({ exitCode: 0 })
+}
+
+test('a backup of three nodes gives a healthy cluster on fewer, whose replicas grow again', {
+  timeout: 120_000,
+}, async () => {
+  const three = await clusterSettings(1, 2, 3)
+  await initCluster(three.map(configOf))
+  let url = await start(...three)
+  await run('topics', 'create', 'usual', '--url', url)
+  await run('topics', 'create', 'chosen', '--replication', '3', '--url', url)
+  await run('topics', 'create', 'single', '--replication', '1', '--url', url)
+  await createBackup({ urls: [url], out: backup })
+  await stopAll()
+  const replications = async (): Promise<object> => {
+    const topics: { name: string; replication: number }[] = JSON.parse(
+      (await run('topics', 'list', '--json', '--url', url)).stdout,
+    )
+    return Object.fromEntries(topics.map(({ name, replication }) => [name, replication]))
+  }
+
+  const two = await clusterSettings(7, 8)
+  const { clusterId } = JSON.parse((await restore(two[0]!, '--json')).stdout)
+  await restore(two[1]!, '--cluster-id', clusterId)
+  url = await start(...two)
+  await expectHealthy(url)
+  expect(await replications()).toEqual({ usual: 2, chosen: 2, single: 1 })
+  await stopAll()
+
+  const [one] = await clusterSettings(5)
+  expect((await restore(one!)).stderr).toContain(
+    'lowered from 3 to 1 node, and grows to 3 as nodes are added: usual, chosen',
+  )
+  url = await start(one!)
+  await expectHealthy(url)
+  expect(await replications()).toEqual({ usual: 1, chosen: 1, single: 1 })
+  await stopAll()
+
+  await start(one!)
+  const [added] = await clusterSettings(2)
+  expect(await run('cluster', 'add-node', '2', '--no-wait', '--url', url)).toMatchObject({ exitCode: 0 })
+  await initJoiningNode(configOf(added!), { urls: [url] })
+  await start(added!)
+  await expect.poll(replications, PATIENCE).toEqual({ usual: 2, chosen: 2, single: 1 })
+})
+
+test('names the topics that have expired in the backup, and its advice keeps them', { timeout: 60_000 }, async () => {
+  const brief = { partitions: 1, retentionMs: 1_000 }
+  const topics = {
+    kept: brief,
+    lost: brief,
+    empty: brief,
+    young: { partitions: 1 },
+    compact: { ...brief, cleanupPolicy: 'compact' },
+    consumed: { partitions: 1, retention: 'consumed' },
+    chats: { partitions: 1, keys: true },
+    lasting: { partitions: 1, keys: true },
+  } as const
+  const slow = { 'retention.intervalMs': '1h' }
+  {
+    await using broker = await startBroker({ topics, dataDir: join(folder, 'original'), settings: slow })
+    await using client = connect(broker.url)
+    for (const name of ['kept', 'lost', 'young', 'compact', 'consumed'])
+      await client.topic(name, { value: text }).append({ value: 'paid' })
+    await run('groups', 'create', 'consumed', 'work', '--url', broker.url)
+    await client.topic('lasting', { value: text }).stream('chat').create({ ttlMs: 3_600_000 })
+    const chat = client.topic('chats', { value: text }).stream('chat')
+    await Promise.all([chat.create({ ttlMs: 1_000 }), chat.append('Hello')])
+    await createBackup({ urls: [broker.url], out: backup })
+  }
+  await sleep(1_100)
+  const [node] = await clusterSettings(1)
+  const { stdout, stderr } = await restore(node!, '--json')
+  expect(JSON.parse(stdout)).toMatchObject({
+    expiredTopics: ['kept', 'lost'].map(topic => ({ topic, retentionMs: 1_000 })),
+    topicsWithExpiredStreams: ['chats'],
+  })
+  expect(stderr).toMatch(/topic kept has records from .*older than its retention/)
+  expect(stderr).toMatch(/--set retention.intervalMs=1h.*topics alter TOPIC --retention 0/)
+  expect(stderr).toContain('millrace tail chats --key STREAM --from earliest')
+
+  const url = await start({ ...node, ...slow })
+  const tail = async (...args: string[]) => (await run('tail', ...args, '--from', 'earliest', '--url', url)).stdout
+  expect(await tail('lost')).toBe('paid\n')
+  await run('topics', 'alter', 'kept', '--retention', '0', '--url', url)
+  await stopAll()
+  await start({ ...node, 'retention.intervalMs': '1s' })
+  await expect.poll(() => tail('lost'), PATIENCE).toBe('')
+  for (const name of ['kept', 'young', 'compact', 'consumed']) expect(await tail(name)).toBe('paid\n')
+  expect(await tail('chats', '--key', 'chat')).toBe('Hello\n')
+})
