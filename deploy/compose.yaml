@@ -113,7 +113,30 @@ services:
     environment: *environment-3
     volumes: *volumes-3
 
+  # Archives the cluster continuously, with `--profile archiver`. docs/operate/backup.md says what comes before.
+  archiver:
+    <<: *container
+    profiles: [archiver]
+    restart: unless-stopped
+    mem_limit: 512m
+    # The image's check asks a node's port, and the archiver opens none.
+    healthcheck: { disable: true }
+    command: [backup, follow, "${ARCHIVE_ADDRESS:-}", --keep, 7d, --key-file, /data/archive.key]
+    environment:
+      MILLRACE_URL: https://node-1:7070,https://node-2:7070,https://node-3:7070
+      MILLRACE_CA: /data/ca.crt
+      MILLRACE_TOKEN: "@/data/archiver.token"
+      # These and ARCHIVE_ADDRESS come from the shell, or from the file of --env-file.
+      AWS_ACCESS_KEY_ID:
+      AWS_SECRET_ACCESS_KEY:
+      AWS_SESSION_TOKEN:
+      AWS_REGION:
+      AWS_ENDPOINT_URL:
+    # Holds only the three files above. The volume tls is not mounted, because the key of a node allows everything.
+    volumes: ["archiver:/data"]
+
 volumes:
+  archiver:
   ca:
   tls:
   node-1:

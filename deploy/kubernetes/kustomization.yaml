@@ -6,6 +6,8 @@ resources:
   - statefulset.yaml
   - disruption-budget.yaml
   - network-policy.yaml
+  # For a continuous archive; docs/operate/backup.md says what comes before.
+  # - archiver.yaml
 # A changed file gets a new name, so that the pods are restarted with it, one after the other.
 configMapGenerator:
   - name: millrace

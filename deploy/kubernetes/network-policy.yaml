@@ -1,4 +1,5 @@
-# Only nodes reach the port on which nodes talk to each other. Clients and monitoring come from anywhere: they need a token.
+# Only nodes reach the port on which nodes talk to each other. Clients, the archiver and monitoring come from anywhere:
+# they need a token.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -172,6 +172,7 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.instance }} expires within a day; connections will then fail'
       - alert: MillraceBackupOld
+        # For daily backups. With an archiver, which records a backup every five minutes, change 26 * 3600 to 15 * 60.
         expr: time() - max without (instance, pod, node, zone) (millrace_backup_last_timestamp_seconds > 0) > 26 * 3600
         for: 10m
         labels: { severity: ticket }

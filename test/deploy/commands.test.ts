@@ -26,8 +26,20 @@ function imageStart(): string {
   return [...entrypoint, ...command].join(' ')
 }
 
+/** The archiver's command in each file, with an address in place of its variable. */
+function archiverStarts(): readonly string[] {
+  const [{ args }] = documentsIn('kubernetes/archiver.yaml')[0].spec.template.spec.containers
+  const unit = textOf('millrace-archiver.service').replaceAll('\\\n', '')
+  return [
+    ['millrace', ...composeServices.archiver!.command!].join(' '),
+    ['millrace', ...args].join(' '),
+    /^ExecStart=(.+)$/m.exec(unit)![1]!,
+  ].map(start => start.replace(/\$.ARCHIVE_ADDRESS\S+/, 's3://bucket/prod'))
+}
+
 const STARTS: readonly string[] = [
   imageStart(),
+  ...archiverStarts(),
   ...Object.values(composeServices).map(({ entrypoint = [], command = [] }) => [...entrypoint, ...command].join(' ')),
   ...startsIn('kubernetes/statefulset.yaml'),
   /^ExecStart=(.+)$/m.exec(textOf('millrace.service'))![1]!,
@@ -54,7 +66,7 @@ test('every container with an empty volume joins its cluster if that exists', ()
 
 test('all commands are found, and wrong ones are refused', async () => {
   const names = [...LINES].map(line => line.split(' ')[0])
-  expect(new Set(names)).toEqual(new Set(['serve', 'init', 'certs', 'cluster']))
+  expect(new Set(names)).toEqual(new Set(['serve', 'init', 'certs', 'cluster', 'backup']))
   await expect(parse('serve --confg x')).rejects.toThrow('--confg')
   await expect(parse('certs create-nod 1')).rejects.toThrow('create-nod')
 })

@@ -1,6 +1,6 @@
 import { loadConfig, parseDuration } from '@millrace/broker'
 import { describe, expect, test } from 'vitest'
-import { composeServices, SHUTDOWN_MS } from './deploy-files.ts'
+import { composeServices, SHUTDOWN_MS, textOf } from './deploy-files.ts'
 
 const NODES = [1, 2, 3]
 
@@ -35,4 +35,22 @@ test('the key of the CA is in a volume that no node has', () => {
   expect(composeServices.certs!.volumes).toContain('ca:/data')
   const others = Object.entries(composeServices).filter(([name]) => name !== 'certs')
   expect(others.flatMap(([, { volumes }]) => volumes).filter(volume => volume.startsWith('ca:'))).toEqual([])
+})
+
+test('the archiver starts only with its profile, and its variables are not required without it', () => {
+  const optional = Object.entries(composeServices).filter(([, { profiles }]) => profiles !== undefined)
+  expect(optional).toMatchObject([['archiver', { profiles: ['archiver'] }]])
+  expect(textOf('compose.yaml').match(/\$\{.*?\}/g)).toEqual([expect.stringMatching(/:-\}$/)])
+})
+
+test('the archiver calls the nodes with a token, has none of their keys, and is not checked like a node', () => {
+  const archiver = composeServices.archiver!
+  expect(archiver).toMatchObject({
+    environment: { MILLRACE_URL: composeServices['node-1']!.environment!.MILLRACE_URL },
+    volumes: ['archiver:/data'],
+    healthcheck: { disable: true },
+    read_only: true,
+    cap_drop: ['ALL'],
+  })
+  expect(archiver.environment!.MILLRACE_TOKEN).toMatch(/^@\/data\//)
 })

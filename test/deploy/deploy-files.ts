@@ -22,13 +22,14 @@ export function documentsIn(file: string) {
   })
 }
 
-/** The service of compose.yaml that makes the certificates is the only one without a node. */
+/** The services of compose.yaml. All but `certs` and `archiver` belong to a node. */
 export const composeServices: Readonly<Record<string, ComposeService>> = documentsIn('compose.yaml')[0].services
 
 export interface ComposeService {
+  readonly profiles?: readonly string[]
   readonly entrypoint?: readonly string[]
   readonly command?: readonly string[]
-  readonly environment?: Readonly<Record<string, string | number>>
+  readonly environment?: Readonly<Record<string, string | number | null>>
   readonly volumes: readonly string[]
   readonly stop_grace_period?: string
   readonly mem_limit?: string

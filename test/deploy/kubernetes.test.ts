@@ -1,3 +1,4 @@
+import { dirname } from 'node:path'
 import { loadConfig, parseAddress, parseDuration } from '@millrace/broker'
 import { describe, expect, test } from 'vitest'
 import { DEPLOY, documentsIn, SHUTDOWN_MS, textOf } from './deploy-files.ts'
@@ -130,4 +131,45 @@ test('the Services and the budget select the pods', () => {
     spec.selector.matchLabels,
   ])
     expect(labels).toMatchObject(selector)
+})
+
+describe('the archiver', () => {
+  const [deployment, policy] = documentsIn('kubernetes/archiver.yaml')
+  const { metadata: own, spec: archiverPod } = deployment.spec.template
+  const [archiver] = archiverPod.containers
+  const env = Object.fromEntries(archiver.env.map(({ name, value }: Variable) => [name, value]))
+
+  test('is one pod, which runs only if it is added to the kustomization', () => {
+    expect(deployment.spec).toMatchObject({ replicas: 1, selector: { matchLabels: own.labels } })
+    expect(kustomization.resources).not.toContain('archiver.yaml')
+    expect(textOf('kubernetes/kustomization.yaml')).toContain('  # - archiver.yaml\n')
+    expect(archiver.image).toBe(container.image)
+  })
+
+  test('is not taken for a node, and calls all nodes on a port that is open to it', () => {
+    expect(own.labels).not.toMatchObject(spec.selector.matchLabels)
+    const urls = loadConfig({ env: environmentOf(1), file: `${DEPLOY}/kubernetes/millrace.yaml` }).cluster.nodes.map(
+      ({ clientUrl }) => clientUrl,
+    )
+    expect(env.MILLRACE_URL.split(',')).toEqual(urls)
+    const open = manifest('NetworkPolicy').spec.ingress.find(({ from }: { from?: unknown }) => from === undefined)
+    for (const url of urls) expect(open.ports).toContainEqual({ port: Number(new URL(url).port) })
+    expect(policy.spec).toEqual({ podSelector: { matchLabels: own.labels }, policyTypes: ['Ingress'] })
+  })
+
+  test('is as restricted as a node, and has a memory limit', () => {
+    const { fsGroupChangePolicy: _, ...restricted } = pod.securityContext
+    expect(archiverPod).toMatchObject({ securityContext: restricted, automountServiceAccountToken: false })
+    expect(archiver.securityContext).toEqual(container.securityContext)
+    expect(archiver.resources.limits).toEqual({ memory: '512Mi' })
+  })
+
+  test('reads its files from Secrets without the keys of nodes', () => {
+    const secretOf = (file: string): string => {
+      const mount = archiver.volumeMounts.find(({ mountPath }: { mountPath: string }) => mountPath === dirname(file))
+      return archiverPod.volumes.find(({ name }: { name: string }) => name === mount.name).secret.secretName
+    }
+    const files = [env.MILLRACE_CA, env.MILLRACE_TOKEN.slice(1), archiver.args.at(-1)]
+    expect(files.map(secretOf)).toEqual(['millrace-ca', 'millrace-archiver', 'millrace-archiver'])
+  })
 })

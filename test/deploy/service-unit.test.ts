@@ -14,18 +14,26 @@ test('a node has more time to stop than it takes, and is not started again with 
   expect(settingOf('RestartPreventExitStatus')).toBe(String(EXIT.usage))
 })
 
-test('systemd accepts the unit', ({ skip }) => {
+test('the archiver is as restricted as a node, and loads the credentials that its command names', () => {
+  const archiver = textOf('millrace-archiver.service')
+  expect(archiver).toContain(unit.slice(unit.indexOf('ProtectSystem=')))
+  const named = (pattern: RegExp): Set<string> => new Set(Array.from(archiver.matchAll(pattern), ([, name]) => name!))
+  expect(named(/^LoadCredential=(.+):/gm)).toEqual(new Set(['ca.crt', 'archiver.token', 'archive.key']))
+  expect(named(/CREDENTIALS_DIRECTORY\}\/(\S+)/g)).toEqual(named(/^LoadCredential=(.+):/gm))
+})
+
+test.for(['millrace.service', 'millrace-archiver.service'])('systemd accepts %s', (name, { skip }) => {
   if (spawnSync('systemd-analyze', ['--version']).error !== undefined) skip('systemd is not installed')
   const folder = mkdtempSync(join(tmpdir(), 'millrace-unit-'))
   const verify = (text: string) => {
-    const file = join(folder, 'millrace.service')
+    const file = join(folder, name)
     // It has to find the program.
     writeFileSync(file, text.replace('/usr/local/bin/millrace', process.execPath))
     return spawnSync('systemd-analyze', ['verify', '--man=no', file], { encoding: 'utf8' })
   }
   try {
-    expect(verify(unit)).toMatchObject({ stderr: '', status: 0 })
-    expect(verify(unit.replace('TimeoutStopSec', 'TimeoutStopSeconds')).stderr).toContain('TimeoutStopSeconds')
+    expect(verify(textOf(name))).toMatchObject({ stderr: '', status: 0 })
+    expect(verify(textOf(name).replace('TimeoutStopSec', 'TimeoutStopSeconds')).stderr).toContain('TimeoutStopSeconds')
   } finally {
     rmSync(folder, { recursive: true })
   }
