@@ -21,9 +21,10 @@ const END_TO_END_TESTS = [
   'test/deploy/live/*.test.ts',
 ]
 const KEYCLOAK_TESTS = ['test/interop/keycloak/**/*.test.ts']
+const S3_TESTS = ['test/interop/s3/**/*.test.ts']
 /** All other test files, so that a file in a new folder cannot be left out. */
 const UNIT_TESTS = globSync('**/*.test.ts', {
-  exclude: ['**/node_modules', '**/dist', ...END_TO_END_TESTS, ...KEYCLOAK_TESTS],
+  exclude: ['**/node_modules', '**/dist', ...END_TO_END_TESTS, ...KEYCLOAK_TESTS, ...S3_TESTS],
 })
 
 /** Returns the project of a unit test file. Only the files of `unit` share processes. */
@@ -163,6 +164,21 @@ export default defineConfig({
           globalSetup: 'test/end-to-end/base/build.ts',
           // Keycloak needs a processor of its own.
           sequence: { groupOrder: 2 },
+          testTimeout: 300_000,
+          hookTimeout: 900_000,
+          expect: { poll: { timeout: 120_000, interval: 250 } },
+        },
+      },
+      {
+        resolve: { conditions },
+        ssr: { resolve: { conditions } },
+        test: {
+          name: 's3',
+          include: S3_TESTS,
+          globalSetup: 'test/end-to-end/base/build.ts',
+          // The files share one installation of SeaweedFS.
+          maxWorkers: 1,
+          sequence: { groupOrder: 3 },
           testTimeout: 300_000,
           hookTimeout: 900_000,
           expect: { poll: { timeout: 120_000, interval: 250 } },

@@ -16,8 +16,11 @@ import { stripVTControlCharacters } from 'node:util'
 
 export interface Suite {
   readonly name: string
-  /** The run that includes the suite: `pnpm test`, `--slow` or `--night`. A suite of the night runs whole if it is named. */
-  readonly run: 'quick' | 'slow' | 'night'
+  /**
+   * The run that includes the suite: `pnpm test`, `--slow`, `--night`, or only `pnpm test NAME`. A suite of the night runs
+   * whole if it is named.
+   */
+  readonly run: 'quick' | 'slow' | 'night' | 'named'
   readonly command: readonly [file: string, ...args: string[]]
   /** Variables that are added to those of this process. */
   readonly env?: Readonly<Record<string, string>>

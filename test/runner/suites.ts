@@ -87,6 +87,7 @@ export const SUITES: readonly Suite[] = [
   exhaustive('unit-exhaustive', 'unit*'),
   exhaustive('end-to-end-exhaustive', 'end-to-end', { SECURE: 'other' }),
   { name: 'keycloak', run: 'night', command: vitest('keycloak') },
+  { name: 's3', run: 'named', command: vitest('s3') },
   { name: 'simulation-long', run: 'night', command: simulation(`--seeds ${LONG_RUN_SEEDS}`) },
   { name: 'partitions-long', run: 'night', command: simulation('--only partitions --seeds 10000') },
   { name: 'dead-letters-long', run: 'night', command: simulation('--only dead-letters --seeds 10000') },

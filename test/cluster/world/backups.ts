@@ -52,6 +52,15 @@ export const BACKUPS: Readonly<Record<string, (world: SimulatedWorld) => Promise
     )
   },
 
+  async 'a backup waits for the leader of the catalogue'() {
+    const [shop, , ...others] = await Shop.open()
+    await Promise.all(others.map(node => node.crash()))
+    const created = backUp(shop)
+    await sleep(120_000)
+    await shop.heal()
+    assert.equal((await created).groups.length, 2)
+  },
+
   async 'a backup waits for the leader of a partition, and follows the others meanwhile'() {
     const [shop, ...nodes] = await Shop.open()
     await shop.client.topics.create('single', { partitions: 1, replication: 1 })

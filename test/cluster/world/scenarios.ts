@@ -4,6 +4,7 @@ import { FEATURE_NAMES, WORKLOAD_NAMES } from '../table/cells.ts'
 import { meetDrawn } from '../table/drawn.ts'
 import { meet, violationsIn } from '../table/meeting.ts'
 import { programsIn, TABLE } from '../table/table.ts'
+import { ARCHIVES } from './archives.ts'
 import { BACKUPS } from './backups.ts'
 import { BROKEN_LINKS } from './broken-links.ts'
 import { DAMAGED_FRAMES } from './damaged-frames.ts'
@@ -51,6 +52,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
   ...named('recovery', { ...RECOVERIES, ...DAMAGED_FRAMES, ...GROWN_CLUSTERS }),
   ...named('operation', {
     ...BACKUPS,
+    ...ARCHIVES,
     ...BROKEN_LINKS,
     ...FIRST_NODES,
     ...FULL_DISKS,

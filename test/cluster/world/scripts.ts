@@ -11,6 +11,7 @@ import { currentWorld, type ProcessIo, scripts } from '../../../packages/testkit
 import { WORKER_MAIN } from '../table/base/workers.ts'
 import { runWorker } from '../table/worker-main.ts'
 // The product imports these modules on first use, which a run must not do.
+import '../../../packages/broker/src/offline/archive/index.ts'
 import '../../../packages/certificates/src/index.ts'
 import '../../../packages/log-store/src/offline/index.ts'
 import '../../../packages/topics/src/offline/index.ts'

@@ -1,5 +1,6 @@
 /** All defects that a simulation or a test must find. */
 import { APPENDS } from './appends.ts'
+import { ARCHIVES } from './archives.ts'
 import { BLOCKED_KEYS } from './blocked-keys.ts'
 import { BROKER } from './broker.ts'
 import { CHANGES } from './changes.ts'
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...KEY_LIMITS,
   ...BLOCKED_KEYS,
   ...DEAD_LETTERS,
+  ...ARCHIVES,
   ...SCHEDULES,
   ...REPEATS,
   ...KEYS,

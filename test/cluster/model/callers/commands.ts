@@ -2,13 +2,19 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import type { ErasureStatus } from '@millrace/client'
+import { listSeries, restorableCuts } from '../../../../packages/broker/src/offline/archive/series-list.ts'
+import { openStore } from '../../../../packages/broker/src/offline/archive/stores/open-store.ts'
 import type { BackupManifest } from '../../../../packages/broker/src/offline/backup/manifest.ts'
-import { runMillrace, type TestCluster } from '../../../end-to-end/base/testkit.ts'
+import { runMillrace, startMillrace, type TestCluster } from '../../../end-to-end/base/testkit.ts'
 import { namesIn, type Request } from '../base/calls.ts'
 import { NoAnswer, type RunningCall, type Scene } from './driver.ts'
 import { topicOf } from './sdk-driver.ts'
 
+const ARCHIVED_CUTS = 4
+const ARCHIVE_MS_MAX = 20_000
+const ARCHIVE_POLL_MS = 1_000
 const PURGE_POLL_MS = 300
 /** The files of a replica that has moved away stay for eleven minutes, which is longer than a run. */
 const FORMER_REPLICA = /former replica/
@@ -30,9 +36,32 @@ export function backupFolder({ nodes }: TestCluster, call: number): string {
 }
 
 export async function backup({ cluster }: Scene, { id, answer }: RunningCall): Promise<void> {
-  const output = await millrace(cluster, 'backup', 'create', '--out', backupFolder(cluster, id), '--json')
+  const out = backupFolder(cluster, id)
+  const source = id % 2 === 0 ? ['create'] : ['fetch', ...(await archivedCut(cluster, `${out}-archive`, id))]
+  const output = await millrace(cluster, 'backup', ...source, '--out', out, '--json')
   const { groups }: BackupManifest = JSON.parse(output)
   answer.cut = new Map(groups.map(({ group, point }) => [group, point.index]))
+}
+
+/**
+ * Archives the cluster until there are a few cuts, and kills the archiver.
+ * @returns the arguments that fetch one of the cuts, which all came after this call began
+ */
+async function archivedCut({ env }: TestCluster, folder: string, call: number): Promise<readonly string[]> {
+  const address = pathToFileURL(folder).href
+  const archiver = startMillrace(['backup', 'follow', address, '--every', '2s'], { env })
+  const cuts = async () => {
+    const { series } = await listSeries(await openStore(address, {}), undefined, new AbortController().signal)
+    return series.flatMap(restorableCuts)
+  }
+  let found = await cuts()
+  for (let ms = 0; found.length < ARCHIVED_CUTS && ms < ARCHIVE_MS_MAX; ms += ARCHIVE_POLL_MS) {
+    await sleep(ARCHIVE_POLL_MS)
+    found = await cuts()
+  }
+  await archiver[Symbol.asyncDispose]()
+  if (found.length === 0) throw new NoAnswer('NO_CUT', archiver.stderr.trim())
+  return [address, '--at', new Date(found[Math.floor(call / 2) % found.length]!.cutMs).toISOString()]
 }
 
 /** The key whose erasure a purge waits for. The caller has erased it last. */

@@ -109,7 +109,7 @@ const CALLS: Record<string, Call> = {
     return first
   },
 }
-for (const name of ['access', 'fstat', 'read', 'readFile', 'stat']) {
+for (const name of ['access', 'fstat', 'lstat', 'read', 'readFile', 'stat']) {
   const real = Reflect.get(fs, `${name}Sync`)
   CALLS[name] = (_, ...args) => real(...args)
 }
