@@ -1,6 +1,7 @@
 /** `pnpm bench NAME`: runs one benchmark and prints its figures. They are ratios of this machine on this day. */
 import { setFlagsFromString } from 'node:v8'
 import { benchAgainst } from './against.ts'
+import { benchArchive } from './archive.ts'
 import { benchBlockedKey } from './blocked-key.ts'
 import { benchCatchUp } from './catch-up.ts'
 import { benchCompaction } from './compaction.ts'
@@ -91,6 +92,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     what: 'the index by key (5 min; --quick, --only appends|conditions|large|readers)',
     options: ['--quick', '--only'],
     run: benchKeys,
+  },
+  archive: {
+    what: 'recovery point, appends and memory beside an archiver, and the speed of fetch (6 min; --quick, --address ARCHIVE)',
+    options: ['--quick', '--address'],
+    run: benchArchive,
   },
   'blocked-key': {
     what: 'other keys beside a blocked one with a million records: rate, memory, failover (3 min; --paused, --quick)',
