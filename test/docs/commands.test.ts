@@ -41,7 +41,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, readonly string[]>> = {
   // This test has a copy of the command, and does not read the page.
   'test/deploy/monitoring.test.ts': ['operate/monitoring.md#Alerts: promtool test rules millrace.rules.test.yaml'],
   // This test has copies of both commands, and runs them on an entry that cannot be applied.
-  'test/contracts/operation/halted-partition.test.ts': ['operate/backup.md#Records that no replica can read'],
+  'test/contracts/operation/halted-partition.test.ts': ['operate/damaged-ranges.md#Records that no replica can read'],
   // These four translate the page's commands into calls, without a shell or curl.
   'packages/cli/src/commands/keys.test.ts': ['reference/cli.md#Conditions'],
   'packages/cli/src/commands/results.test.ts': ['reference/cli.md#Results', 'reference/cli.md#millrace flows'],
@@ -213,6 +213,13 @@ describe('with three nodes', () => {
   })
 
   // A topic that has got more partitions cannot get an index, so these sections need separate topics.
+  follow(['operate/topics.md#Copy a topic'], async page => {
+    await useTopic(page, 'orders')
+    await appendOne(cluster, 'orders', 'copied')
+    page.replace({ 'http://10.0.1.1:7070': `${cluster.urls[0]} --to-topic copied` })
+    expect(await page.runThrough('topics copy')).toContain('copied to the new topic copied')
+  })
+
   follow(['operate/topics.md#Change a topic'], page => useTopic(page, 'orders'))
 
   follow(
@@ -305,6 +312,19 @@ describeNightly('after a disaster', () => {
     await appendOne(cluster, 'orders', 'kept')
     return cluster
   }
+
+  follow(['operate/backup.md#Archive continuously', 'operate/backup.md#Get one topic back'], async page => {
+    const cluster = await useClusterWithRecord(page)
+    page.replace({ 's3://bucket/prod': 'file://./archive', '--keep 7d': '--keep 7d --once', '2027-01-04T12:00Z': '0s' })
+    expect(await page.runThrough('backup fetch')).toContain('3 partitions of 1 topic, 1 record')
+    await page.terminal.run('millrace topics delete orders')
+    await useFreePorts(page, 'serve', 1)
+    page.replace({ 'http://10.0.0.1:7070': cluster.urls[0]! })
+    await page.start('millrace serve')
+    await waitUntilHealthy(page)
+    await page.runThrough('topics copy')
+    expect(await readAll(cluster, 'orders')).toMatchObject([{ value: 'kept' }])
+  })
 
   follow(['operate/backup.md#Create and verify a backup', 'operate/backup.md#Restore'], async page => {
     const cluster = await useClusterWithRecord(page)
