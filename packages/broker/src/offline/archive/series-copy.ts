@@ -19,6 +19,8 @@ export class SeriesCopy implements Copy {
     this.#writer = writer
     this.#head = head
     this.#chain = new FrameChain(head)
+    if (head.group === CATALOGUE_GROUP && head.snapshot === undefined)
+      this.#catalogue = new GroupReplay(head.group, head.base)
   }
 
   static async begin(writer: SeriesWriter, head: CopyHead): Promise<SeriesCopy> {
