@@ -107,7 +107,7 @@ export class BackupRun<C extends Copy = Copy> {
       })
       if (!(result instanceof NoNodeHelped)) return result
       const error = notCopied(this.cataloguePlan, result)
-      if (result.isRefusal || (result.isLeaderless ? performance.now() > endMs : round >= ROUNDS_MAX)) throw error
+      if (result.isLeaderless ? performance.now() > endMs : round >= ROUNDS_MAX) throw error
       if (result.isLeaderless) this.reportProgress(`${error.message}; trying again`)
       await this.pause(ROUND_PAUSE_MS)
     }

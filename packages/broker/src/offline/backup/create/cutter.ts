@@ -22,7 +22,7 @@ const FIRST_RETRY_MS = 1_200
 export interface Setback {
   /**
    * `wait`: a leader or a node is missing. `busy`: another backup has just taken a cut. `uncopied`: no node sends the Raft
-   * group. `gap`: it must be copied again. `refused`: the nodes do not accept the call.
+   * group. `gap`: it must be copied again. `refused`: the nodes do not accept a cut.
    */
   readonly kind: 'wait' | 'busy' | 'uncopied' | 'gap' | 'refused'
   readonly group: number
@@ -112,8 +112,7 @@ export class Cutter {
     // A partition is verified after the cut, but the catalogue is read before.
     const failure = await this.#run.copies.copy(plan, async copy => plan.group === CATALOGUE_GROUP && copy.verify())
     if (!(failure instanceof NoNodeHelped)) return undefined
-    const kind = failure.isRefusal ? 'refused' : failure.isLeaderless ? 'wait' : 'uncopied'
-    return { kind, group: plan.group, error: notCopied(plan, failure) }
+    return { kind: failure.isLeaderless ? 'wait' : 'uncopied', group: plan.group, error: notCopied(plan, failure) }
   }
 
   /** Fetches the frames up to the cut, and only then verifies, which takes longer than a lease lasts. */
