@@ -41,8 +41,14 @@ describe('the command line', () => {
   it.each([
     [['tial'], /unknown command 'tial'.*Did you mean tail\?.*/],
     [[], /missing command: millrace --help lists the commands/],
-    [['topics', 'lst'], /millrace topics: there is no command lst, only create, alter, list, describe, delete, trim/],
-    [['topics'], /millrace topics: missing subcommand; choose one of create, alter, list, describe, delete, trim/],
+    [
+      ['topics', 'lst'],
+      /millrace topics: there is no command lst, only create, alter, list, describe, delete, trim, copy/,
+    ],
+    [
+      ['topics'],
+      /millrace topics: missing subcommand; choose one of create, alter, list, describe, delete, trim, copy/,
+    ],
     [['dev', '--port', '70000'], /--port: "70000" is not a whole number from 1 to 65505/],
     [['dev', '--', '--port', '70000'], /--port: "70000" is not a whole number from 1 to 65505/],
     [['--', 'dev', '--port', '70000'], /--port: "70000" is not a whole number from 1 to 65505/],

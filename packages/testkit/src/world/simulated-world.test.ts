@@ -83,7 +83,7 @@ test('a run that waits for nothing fails', () =>
 test.each<[string, () => unknown]>([
   ['Timeout', () => scheduler.wait(1)],
   ['PIPEWRAP', () => new net.Socket().on('error', () => undefined).connect({ path: `${import.meta.filename}/none` })],
-  ['FSREQCALLBACK', () => fs.lstat(import.meta.filename, () => undefined)],
+  ['FSREQCALLBACK', () => fs.readlink(import.meta.filename, () => undefined)],
   ['PBKDF2REQUEST', () => crypto.pbkdf2('a', 'b', 1, 1, 'sha1', () => undefined)],
   ['a stream of zlib', () => zlib.createGzip().write('a')],
 ])('a run fails if it uses a real %s', async (what, use) => {
