@@ -79,6 +79,9 @@ describe('with a window of 100 offsets', () => {
     Object.assign(CONSUMER_LIMITS, { offsetsAheadMax: 4_000 })
     const done = work(delivery => delivery.record.key === ANN && delivery.park('gone'))
     await append(...Array(20_000).fill(ANN), 'bob')
+    // The share is used up after thousands of parkings, each in its own round trip, so the test follows their progress.
+    for (let parked = 1_024; parked <= LIMITS.openMax / 2; parked += 1_024)
+      await expect.poll(async () => (await partition()).parked).toBeGreaterThanOrEqual(parked)
     await expect.poll(() => done).toEqual(['bob20000'])
     await expect.poll(() => http('GET', 'keys')).toMatchObject({ keys: [{ key: ANN, reason: 'failures' }] })
   })
