@@ -89,51 +89,19 @@ async function stopAll(): Promise<void> {
   running = []
 }
 
-async function expectHealthy(url: string): Promise<void> {
-  await expect.poll(() => run('cluster', 'status', '--url', url), PATIENCE).toMatchObject({ exitCode: 0 })
-}
-
-test('a backup of three nodes gives a healthy cluster on fewer, whose replicas grow again', {
-  timeout: 120_000,
-}, async () => {
+test('a node that is added after a restore onto other nodes catches up', { timeout: 120_000 }, async () => {
   const three = await clusterSettings(1, 2, 3)
   await initCluster(three.map(configOf))
-  let url = await start(...three)
-  await run('topics', 'create', 'usual', '--url', url)
-  await run('topics', 'create', 'chosen', '--replication', '3', '--url', url)
-  await run('topics', 'create', 'single', '--replication', '1', '--url', url)
-  await createBackup({ urls: [url], out: backup })
+  await createBackup({ urls: [await start(...three)], out: backup })
   await stopAll()
-  const replications = async (): Promise<object> => {
-    const topics: { name: string; replication: number }[] = JSON.parse(
-      (await run('topics', 'list', '--json', '--url', url)).stdout,
-    )
-    return Object.fromEntries(topics.map(({ name, replication }) => [name, replication]))
-  }
-
-  const two = await clusterSettings(7, 8)
-  const { clusterId } = JSON.parse((await restore(two[0]!, '--json')).stdout)
-  await restore(two[1]!, '--cluster-id', clusterId)
-  url = await start(...two)
-  await expectHealthy(url)
-  expect(await replications()).toEqual({ usual: 2, chosen: 2, single: 1 })
-  await stopAll()
-
   const [one] = await clusterSettings(5)
-  expect((await restore(one!)).stderr).toContain(
-    'lowered from 3 to 1 node, and grows to 3 as nodes are added: usual, chosen',
-  )
-  url = await start(one!)
-  await expectHealthy(url)
-  expect(await replications()).toEqual({ usual: 1, chosen: 1, single: 1 })
-  await stopAll()
-
-  await start(one!)
+  await restore(one!)
+  const url = await start(one!)
+  await run('topics', 'create', 'later', '--url', url)
   const [added] = await clusterSettings(2)
   expect(await run('cluster', 'add-node', '2', '--no-wait', '--url', url)).toMatchObject({ exitCode: 0 })
   await initJoiningNode(configOf(added!), { urls: [url] })
-  await start(added!)
-  await expect.poll(replications, PATIENCE).toEqual({ usual: 2, chosen: 2, single: 1 })
+  expect((await run('topics', 'list', '--url', await start(added!))).stdout).toContain('later')
 })
 
 test('names the topics that have expired in the backup, and its advice keeps them', { timeout: 60_000 }, async () => {

@@ -11,7 +11,7 @@ import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../
 import { addSettingOptions, type SettingFlags } from '../options/node-settings.ts'
 import { stopSignal } from '../process/stop-signal.ts'
 import { copyingLine, extentOf, ProgressLine, printReport, shareOf } from '../reports/backup-report.ts'
-import { expiryLines, replicationLines } from '../reports/restore-notes.ts'
+import { expiryLines } from '../reports/restore-notes.ts'
 import { mismatchLines } from '../reports/result-mismatches.ts'
 import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { EXIT, type ExitCode } from '../terminal/exit-code.ts'
@@ -184,7 +184,6 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
           ...timesOf(manifest),
           mismatches,
           lostForks,
-          loweredTopics: restored.loweredTopics,
           expiredTopics: restored.expiredTopics,
           topicsWithExpiredStreams: restored.topicsWithExpiredStreams,
         }),
@@ -192,7 +191,7 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
     else
       terminal.print(`${dataDir}: node ${node} of cluster ${clusterId}, ${groups.length} groups; ${extentOf(manifest)}`)
     for (const line of mismatchLines(mismatches, lostForks)) terminal.note(line)
-    for (const line of [...replicationLines(restored), ...expiryLines(restored)]) terminal.note(line)
+    for (const line of expiryLines(restored)) terminal.note(line)
     if (config.tls.cert !== '' && !isCertifiedFor(config.tls, clusterId))
       terminal.note(`before serve, ${newCertificates(clusterId)}`)
     if (asked === undefined && config.cluster.nodes.length > 1)

@@ -1,6 +1,6 @@
-/** Describes what a restore has changed in topics, and what they lose after the start. */
+/** Describes what restored topics lose after the start. */
 import type { Restored } from '@millrace/broker'
-import { formatCounted, formatDuration } from '../terminal/quantities.ts'
+import { formatDuration } from '../terminal/quantities.ts'
 
 export function expiryLines({ expiredTopics, topicsWithExpiredStreams }: Restored): string[] {
   const records = expiredTopics.map(
@@ -14,12 +14,4 @@ export function expiryLines({ expiredTopics, topicsWithExpiredStreams }: Restore
       `warning: topic ${topic} has streams whose lifetime may have ended since the backup. Such a stream cannot be kept, but its messages stay records of the topic: millrace tail ${topic} --key STREAM --from earliest`,
   )
   return [...records, ...(records.length > 0 ? [remedy] : []), ...streams]
-}
-
-export function replicationLines({ loweredTopics }: Restored): string[] {
-  return Array.from(
-    Map.groupBy(loweredTopics, ({ from }) => from),
-    ([from, topics]) =>
-      `replication is lowered from ${from} to ${formatCounted(topics[0]!.to, 'node')}, and grows to 3 as nodes are added: ${topics.map(({ topic }) => topic).join(', ')}`,
-  )
 }

@@ -197,7 +197,7 @@ export function changeRefusal({ name, config }: TopicInfo, next: TopicConfig, ha
 /** Applies changes to a topic configuration. Runs in `apply`, so changing its behaviour requires a new command. */
 export function changedConfig(config: TopicConfig, changes: TopicChanges): TopicConfig {
   const { retentionMs, retentionBytes, replication, untilConsumed } = changes
-  const chosen = replication !== undefined && { replicationBy: changes.replicationBy ?? ('choice' as const) }
+  const chosen = replication !== undefined && { replicationBy: 'choice' as const }
   const changed = withoutDefaults({ ...config, ...changes, ...chosen })
   if (untilConsumed === true) return { ...changed, retentionMs: 0, retentionBytes: 0 }
   if (retentionMs === undefined && retentionBytes === undefined) return changed

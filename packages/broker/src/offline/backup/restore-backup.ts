@@ -30,7 +30,7 @@ import { BackupError } from './backup-error.ts'
 import { FrameScanner } from './frame-scanner.ts'
 import { type BackupGroup, type BackupManifest, baseOf, bytesOf, groupFiles } from './manifest.ts'
 import { type Expiry, expiryOf } from './restore-expiry.ts'
-import { type LoweredTopic, RestorePlan } from './restore-plan.ts'
+import { RestorePlan } from './restore-plan.ts'
 import { catalogueIn, readBackup, type VerifyBackupOptions } from './verify-backup.ts'
 
 /** Options of `restoreBackup`. */
@@ -49,8 +49,6 @@ export interface Restored extends Expiry {
   readonly mismatches: readonly ResultMismatch[]
   /** Stream forks that were created after their source's partition was copied. */
   readonly lostForks: readonly LostFork[]
-  /** Topics whose replication was lowered to the number of nodes. */
-  readonly loweredTopics: readonly LoweredTopic[]
 }
 
 /**
@@ -98,7 +96,7 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   } finally {
     await opened.close()
   }
-  return { clusterId, manifest, groups, mismatches, lostForks, loweredTopics: plan.loweredTopics, ...expiry }
+  return { clusterId, manifest, groups, mismatches, lostForks, ...expiry }
 }
 
 class GroupRestore {

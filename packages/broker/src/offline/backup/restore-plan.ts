@@ -25,15 +25,6 @@ import type { BackupGroup, BackupManifest } from './manifest.ts'
 
 type PlacedGroups = readonly { readonly group: number; readonly replicas: readonly ReplicaPlace[] }[]
 
-type TopicInfo = CatalogueContents['topics'][number]['info']
-
-/** A topic whose replication was above the number of nodes. It grows to three again as nodes are added. */
-export interface LoweredTopic {
-  readonly topic: string
-  readonly from: number
-  readonly to: number
-}
-
 export class RestorePlan {
   readonly #manifest: BackupManifest
   readonly #catalogue: CatalogueContents
@@ -56,14 +47,6 @@ export class RestorePlan {
     this.#clusterId = clusterId
     this.#othersOf = otherCopies(catalogue, references)
     this.#newPlacement = this.#mayStay() ? undefined : this.#placeAgain()
-  }
-
-  get loweredTopics(): readonly LoweredTopic[] {
-    return this.#topicsToLower().map(({ name, config }) => ({
-      topic: name,
-      from: config.replication,
-      to: this.#nodes.length,
-    }))
   }
 
   /** Id of the Raft group's replica on a node, or undefined if it has none there. */
@@ -90,31 +73,11 @@ export class RestorePlan {
     }
     // Delete the topics that the backup omits, which would otherwise exist without records.
     for (const name of this.#manifest.leftOut) entries.command({ type: 'deleteTopic', name })
-    // This comes before the placement, which removes the old nodes: the new ones register only when they start.
-    entries.lowerReplication(this.#topicsToLower(), this.#nodes.length, this.#oldNodes())
     if (this.#newPlacement !== undefined) this.#updateCatalogue(entries, this.#newPlacement)
     else if (this.#hasMembers()) entries.command({ type: 'placeReplicas', groups: this.#asConfigured() })
     const { clusterId, startedAt, groups } = this.#manifest
     const ends = new Map(groups.slice(1).map(({ group, point }) => [group, point.nextOffset]))
     return entries.timeline(`${this.#clusterId} from ${startedAt}`, clusterId, ends)
-  }
-
-  /**
-   * Topics that want more replicas than the new cluster has nodes. Those that lacked even more nodes in the old cluster
-   * keep their setting, because its catalogue would refuse the change.
-   */
-  #topicsToLower(): readonly TopicInfo[] {
-    const nodes = this.#nodes.length
-    if (nodes > this.#oldNodes().length) return []
-    return this.#catalogue.topics
-      .map(({ info }) => info)
-      .filter(({ name, config }) => config.replication > nodes && !this.#manifest.leftOut.includes(name))
-  }
-
-  /** The nodes that belonged to the cluster that was backed up. */
-  #oldNodes(): readonly number[] {
-    const { nodes, members } = this.#catalogue
-    return nodes.map(({ node }) => node).filter(node => !members.some(each => each.node === node && each.removed))
   }
 
   /** Whether the new nodes are exactly the catalogue's replica nodes, and no Raft group has a replica elsewhere. */
