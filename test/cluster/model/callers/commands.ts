@@ -7,6 +7,7 @@ import type { ErasureStatus } from '@millrace/client'
 import { listSeries, restorableCuts } from '../../../../packages/broker/src/offline/archive/series-list.ts'
 import { openStore } from '../../../../packages/broker/src/offline/archive/stores/open-store.ts'
 import type { BackupManifest } from '../../../../packages/broker/src/offline/backup/manifest.ts'
+import { isExhaustive } from '../../../../packages/log-store/src/testing/sample.ts'
 import { runMillrace, startMillrace, type TestCluster } from '../../../end-to-end/base/testkit.ts'
 import { namesIn, type Request } from '../base/calls.ts'
 import { NoAnswer, type RunningCall, type Scene } from './driver.ts'
@@ -37,7 +38,9 @@ export function backupFolder({ nodes }: TestCluster, call: number): string {
 
 export async function backup({ cluster }: Scene, { id, answer }: RunningCall): Promise<void> {
   const out = backupFolder(cluster, id)
-  const source = id % 2 === 0 ? ['create'] : ['fetch', ...(await archivedCut(cluster, `${out}-archive`, id))]
+  // An archive makes a seed longer, so only the exhaustive runs have it.
+  const isArchived = isExhaustive() && id % 2 === 1
+  const source = isArchived ? ['fetch', ...(await archivedCut(cluster, `${out}-archive`, id))] : ['create']
   const output = await millrace(cluster, 'backup', ...source, '--out', out, '--json')
   const { groups }: BackupManifest = JSON.parse(output)
   answer.cut = new Map(groups.map(({ group, point }) => [group, point.index]))
