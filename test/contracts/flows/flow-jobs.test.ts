@@ -4,7 +4,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { type StartBrokerOptions, startBroker } from '@millrace/broker'
 import { connect, text } from '@millrace/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { MemoryAccount } from '../../../packages/topics/src/base/memory-account.ts'
+import { MemoryAccount } from '../../../packages/topics/src/memory/memory-account.ts'
 import { addPartitions } from '../keys/add-partitions.ts'
 
 const FLOW = { topic: 'reports', id: 'import' }

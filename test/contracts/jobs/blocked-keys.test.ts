@@ -3,8 +3,8 @@
 import { type Broker, startBroker } from '@millrace/broker'
 import { bytes, type Client, connect, type GroupDelivery, type Topic, text } from '@millrace/client'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { MemoryAccount } from '../../../packages/topics/src/base/memory-account.ts'
-import { CONSUMER_LIMITS } from '../../../packages/topics/src/features/groups/state/consumer-limits.ts'
+import { CONSUMER_LIMITS } from '../../../packages/topics/src/features/groups/tables/consumer-limits.ts'
+import { MemoryAccount } from '../../../packages/topics/src/memory/memory-account.ts'
 import { addPartitions } from '../keys/add-partitions.ts'
 
 const HOUR_MS = 3_600_000

@@ -3,8 +3,8 @@ import type { Edit } from '../planting/defect.ts'
 import type { Mutant } from './mutant.ts'
 
 const GROUPS = 'topics/features/groups'
-const PASSED = `${GROUPS}/state/passed-offsets.ts`
-const TABLE_TEST = [`${GROUPS}/state/passed-offsets.test.ts`, 'deferring changes no answer'] as const
+const PASSED = `${GROUPS}/tables/passed-offsets.ts`
+const TABLE_TEST = [`${GROUPS}/tables/passed-offsets.test.ts`, 'deferring changes no answer'] as const
 const PAUSE_TESTS = `${GROUPS}/dispatch/key-pauses.test.ts`
 
 function mutant(name: string, description: string, edit: Edit, test?: Mutant['test']): Mutant {
@@ -131,7 +131,7 @@ export const BLOCKED_KEYS: readonly Mutant[] = [
   mutant(
     'drop-selects-by-hash',
     "a drop by key removes another key's records",
-    { file: 'broker/features/groups/record-keys.ts', from: ' && Buffer.compare(stored, key) === 0', to: '' },
+    { file: 'broker/features/groups/keys/record-keys.ts', from: ' && Buffer.compare(stored, key) === 0', to: '' },
     ['test/contracts/jobs/blocked-keys.test.ts', 'compare the whole key'],
   ),
 ]

@@ -117,7 +117,7 @@ export const COMPACTION: readonly Mutant[] = [
     simulation,
     edits: [
       {
-        file: `${GROUPS}/leader/recent-keys.ts`,
+        file: `${GROUPS}/reads/recent-keys.ts`,
         from: 'if (index.hasStreams) for (let i = from; i < to; i++) if (index.isControl(i))',
         to: 'for (let i = from; i < to; i++) if (records.count < records.end - records.first || index.isControl(i))',
       },

@@ -255,7 +255,7 @@ export const CONSUMERS: readonly Mutant[] = [
     name: 'range-settles-one-record-too-many',
     description: 'a run that is settled as a range also settles the record behind it',
     edits: [{ file: ENDS, from: '+ offsets.length)', to: '+ offsets.length + 1)' }],
-    test: ['topics/features/groups/state/offset-run.test.ts', 'equals processing each record'],
+    test: ['topics/features/groups/tables/offset-run.test.ts', 'equals processing each record'],
   },
   {
     name: 'shortcut-ignores-the-limit-on-open-records',
@@ -267,6 +267,6 @@ export const CONSUMERS: readonly Mutant[] = [
     name: 'range-ignores-earlier-settlements',
     description: 'a run is added to the next change although some of its records have a settlement',
     edits: [{ file: SETTLEMENTS, from: 'return !this.#others.has(fence) &&', to: 'return true ||' }],
-    test: ['topics/features/groups/state/offset-run.test.ts', 'equals processing each record'],
+    test: ['topics/features/groups/tables/offset-run.test.ts', 'equals processing each record'],
   },
 ]

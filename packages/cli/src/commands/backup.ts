@@ -16,8 +16,8 @@ import { mismatchLines } from '../reports/result-mismatches.ts'
 import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { EXIT, type ExitCode } from '../terminal/exit-code.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { archiveCommands, fetchInto } from './backup-archive.ts'
-import { withExitCode } from './backup-errors.ts'
+import { archiveCommands, fetchInto } from './backup/archive.ts'
+import { withExitCode } from './backup/errors.ts'
 import { isCertifiedFor, newCertificates } from './certificate-files.ts'
 
 interface CreateFlags extends ClusterFlags {

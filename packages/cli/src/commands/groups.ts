@@ -23,9 +23,9 @@ import { EXIT } from '../terminal/exit-code.ts'
 import { formatCount, formatCounted, parseCount } from '../terminal/quantities.ts'
 import { tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { inGroup, withClient } from './group-command.ts'
-import { cancelCommand, findCommand, waitCommand } from './group-jobs.ts'
-import { keysCommand, pauseCommand, resumeCommand } from './group-keys.ts'
+import { inGroup, withClient } from './groups/group-command.ts'
+import { cancelCommand, findCommand, waitCommand } from './groups/jobs.ts'
+import { keysCommand, pauseCommand, resumeCommand } from './groups/keys.ts'
 
 interface CreateFlags extends JsonFlags, LetterFlags {
   readonly start?: From

@@ -21,8 +21,8 @@
  */
 
 import { FrameCodec, invariants, MillraceError, recordSetFlows, recordSetIndex } from '@millrace/record'
-import type { MemoryAccount, MemoryRequest, TakeMemory } from '../base/memory-account.ts'
-import { MEMORY_SIZES } from '../base/memory-sizes.ts'
+import type { MemoryAccount, MemoryRequest, TakeMemory } from '../memory/memory-account.ts'
+import { MEMORY_SIZES } from '../memory/memory-sizes.ts'
 import {
   ACCEPT,
   type Admission,

@@ -1,7 +1,7 @@
 /** The calls that features make from one partition to the leader of another, or to another replica. */
 
 import type { KeptPeers } from './compaction/replica/compactor.ts'
-import type { GroupPeers } from './groups/leader/groups-replica.ts'
+import type { GroupPeers } from './groups/reads/groups-replica.ts'
 import type { IdAnswer, IdQuery } from './ids/identified-appends.ts'
 import type { KeyPosition } from './keys/condition-bases.ts'
 import type { ResultPeers } from './results/leader/results-replica.ts'

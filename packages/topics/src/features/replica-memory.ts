@@ -2,7 +2,7 @@
  * The memory that the features of one replica keep, by kind. The node sums each kind over all replicas, to enforce its
  * memory limit.
  */
-import { MEMORY_SIZES } from '../base/memory-sizes.ts'
+import { MEMORY_SIZES } from '../memory/memory-sizes.ts'
 import type { HostedPartition } from './build-partition.ts'
 
 /**

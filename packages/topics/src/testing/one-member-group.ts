@@ -8,7 +8,7 @@ import type { Credit } from '../features/groups/changes/member-table.ts'
 import type { Settlement } from '../features/groups/changes/settlements.ts'
 import type { ChangePosition } from '../features/groups/state/consumer-change.ts'
 import { ConsumerGroupState } from '../features/groups/state/consumer-group-state.ts'
-import { NO_LOCK } from '../features/groups/state/consumer-limits.ts'
+import { NO_LOCK } from '../features/groups/tables/consumer-limits.ts'
 import { Outbox } from '../features/results/state/outbox.ts'
 import { RESULT_LIMITS } from '../features/results/state/result-limits.ts'
 

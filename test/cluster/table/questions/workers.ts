@@ -1,7 +1,7 @@
 /** Questions about what operators and erasures do to running workers. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CANCEL_LOCK_MS } from '../../../../packages/topics/src/features/groups/state/consumer-limits.ts'
+import { CANCEL_LOCK_MS } from '../../../../packages/topics/src/features/groups/tables/consumer-limits.ts'
 import type { Question } from '../base/parts.ts'
 import { named, readNames, topicOf } from '../base/records.ts'
 import { until } from '../base/stage.ts'

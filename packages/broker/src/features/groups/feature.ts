@@ -7,7 +7,6 @@ import { onAllNodes, onCatalogueLeader, onPartitionLeaders } from '../../core/ca
 import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { inAllReplicas } from '../contract/replica-bytes.ts'
-import { listBlockedKeys } from './blocked-keys.ts'
 import { commitOffsets, committedOffsets } from './committed-offsets.ts'
 import {
   alterGroup,
@@ -22,10 +21,11 @@ import {
 import { addGroupMetrics } from './group-metrics.ts'
 import { releaseParked, seekGroup, takeBack } from './group-moves.ts'
 import { describeGroup } from './group-view.ts'
-import { hidingTexts } from './hiding-texts.ts'
-import { pauseKey, resumeKey } from './key-pauses.ts'
+import { listBlockedKeys } from './keys/blocked-keys.ts'
+import { hidingTexts } from './keys/hiding-texts.ts'
+import { pauseKey, resumeKey } from './keys/key-pauses.ts'
+import { openKeys } from './keys/open-keys.ts'
 import { listOpenRecords } from './list-open-records.ts'
-import { openKeys } from './open-keys.ts'
 import { releaseKey, releaseMatching } from './release-matching.ts'
 import { retryNow } from './retry-now.ts'
 import { cancelRecord, findRecord } from './single-record.ts'

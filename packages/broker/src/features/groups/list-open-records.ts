@@ -20,8 +20,8 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { ANSWER_MS, type ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { findGroup, type GroupInTopic } from './group-admin.ts'
 import { holdersOf, othersUnlessWhole } from './group-view.ts'
+import { addKeys, assertKeyCalls, withKey } from './keys/record-keys.ts'
 import { FailureReasons, openRecordMessage, openRecords } from './open-records.ts'
-import { addKeys, assertKeyCalls, withKey } from './record-keys.ts'
 
 type Method = typeof GroupService.method.listOpenRecords
 

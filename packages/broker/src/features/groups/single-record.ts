@@ -11,8 +11,8 @@ import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 import { findGroup } from './group-admin.ts'
 import { cursorOf, startOf } from './group-moves.ts'
 import { holdersOf } from './group-view.ts'
+import { addKeys, hasPausedKey } from './keys/record-keys.ts'
 import { openRecordAt, openRecordMessage, recordInTransit } from './open-records.ts'
-import { addKeys, hasPausedKey } from './record-keys.ts'
 import { frameOf } from './record-timestamp.ts'
 
 type Calls = typeof GroupService.method

@@ -6,7 +6,7 @@
 
 import { FrameRecords, keyHash, MillraceError } from '@millrace/record'
 import type { ConsumerGroupInfo } from '../../catalogue/consumer-group-info.ts'
-import { type KeyId, keyIdOf } from '../groups/state/paused-keys.ts'
+import { type KeyId, keyIdOf } from '../groups/tables/paused-keys.ts'
 import { readOrSkip } from './erasable-keys.ts'
 import type { ErasedPartition } from './erased-partition.ts'
 

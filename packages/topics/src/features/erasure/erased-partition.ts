@@ -1,5 +1,5 @@
 /** What an erasure needs of its partition. */
-import type { TakeMemory } from '../../base/memory-account.ts'
+import type { TakeMemory } from '../../memory/memory-account.ts'
 import type { CoreMachine } from '../../partition/core-machine.ts'
 import type { CoreReplica } from '../../partition/core-replica.ts'
 import type { LostRanges } from '../../partition/lost-ranges.ts'

@@ -4,7 +4,7 @@
  */
 
 import { crc32, encodeRecordSet } from '@millrace/record'
-import { MEMORY_SIZES } from '../../base/memory-sizes.ts'
+import { MEMORY_SIZES } from '../../memory/memory-sizes.ts'
 import { erasureMark } from '../../partition/frame-marks.ts'
 import type { AppendBatch } from '../../partition/partition.ts'
 import type { ErasedPartition } from './erased-partition.ts'

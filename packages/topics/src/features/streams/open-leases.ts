@@ -6,7 +6,6 @@
 import { create } from '@bufbuild/protobuf'
 import { LeaseRowSchema } from '@millrace/proto'
 import type { Frame } from '@millrace/record'
-import { MEMORY_SIZES } from '../../base/memory-sizes.ts'
 import {
   entryChanges,
   entryOfRow,
@@ -16,6 +15,7 @@ import {
   rowOfEntry,
 } from '../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../checkpoints/state-store.ts'
+import { MEMORY_SIZES } from '../../memory/memory-sizes.ts'
 import type { StatePart } from '../../partition/feature-state.ts'
 import { erasedKeyOf } from '../../partition/frame-marks.ts'
 import { controlRecordsIn, streamNameOf } from './control-records.ts'

@@ -2,7 +2,7 @@
 import { RecordSetSchema, StreamStateSchema } from '@millrace/proto'
 import { crc32, MillraceError, type TimelineStart } from '@millrace/record'
 import { confirmLeader } from '../../base/leader-entries.ts'
-import type { MemoryAccount, TakeMemory } from '../../base/memory-account.ts'
+import type { MemoryAccount, TakeMemory } from '../../memory/memory-account.ts'
 import type { CoreMachine } from '../../partition/core-machine.ts'
 import type { CoreReplica } from '../../partition/core-replica.ts'
 import type { AppendToPartition } from '../../partition/partition.ts'

@@ -4,8 +4,8 @@
 
 import type { Clock } from '@millrace/raft-node'
 import { MillraceError, type RecordData } from '@millrace/record'
-import { retainable } from '../../base/retained-bytes.ts'
 import { READ_MS_MAX } from '../../base/work-sizes.ts'
+import { retainable } from '../../memory/retained-bytes.ts'
 import { jsonMessages, mediaTypeOf } from './stream-body.ts'
 import { isPacked, type Stream } from './stream-change.ts'
 import { foreignOffset, streamOffset } from './stream-offset.ts'

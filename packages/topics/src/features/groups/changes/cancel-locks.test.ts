@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { MEMBER, OneMemberGroup } from '../../../testing/one-member-group.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { CANCEL_LOCK_MS } from '../state/consumer-limits.ts'
 import { decodeConsumers, encodeGroup } from '../state/consumers-checkpoint.ts'
+import { CANCEL_LOCK_MS } from '../tables/consumer-limits.ts'
 import { CLOSED_MS } from './member-deadlines.ts'
 
 const [KEY, OTHER_KEY] = [1, 2]

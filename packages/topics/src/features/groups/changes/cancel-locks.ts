@@ -6,7 +6,7 @@
 import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
 import type { GroupChange } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { CANCEL_LOCK_MS, NO_LOCK } from '../state/consumer-limits.ts'
+import { CANCEL_LOCK_MS, NO_LOCK } from '../tables/consumer-limits.ts'
 import type { Cancellation } from './exclusive-requests.ts'
 import { type TakeBack, takeBackOf } from './take-backs.ts'
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { OneMemberGroup } from '../../../testing/one-member-group.ts'
-import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
 import { GroupLeader } from './group-leader.ts'
 
 const [DEAD, RECORDS] = [1, 500]

@@ -9,8 +9,8 @@ import { invariants } from '@millrace/record'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { Dispatcher } from '../dispatch/dispatcher.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
-import type { KeyedOffsets } from '../state/deferred-records.ts'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
+import type { KeyedOffsets } from '../tables/deferred-records.ts'
 
 /** One change in this time defers records. That also paces the scan of the log. */
 const INTERVAL_MS = 1_000 / 16

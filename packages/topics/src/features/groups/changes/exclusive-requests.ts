@@ -8,7 +8,7 @@ import type { ChangeEffect } from '../state/change-effect.ts'
 import type { GroupChange, GroupCommit } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { isOlder } from '../state/kafka-position.ts'
-import type { KeyId } from '../state/paused-keys.ts'
+import type { KeyId } from '../tables/paused-keys.ts'
 
 /** A request to cancel a record, whatever its state. */
 export interface Cancellation {

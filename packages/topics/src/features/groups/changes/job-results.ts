@@ -6,8 +6,8 @@ import type { AddressedRecords } from '@millrace/proto'
 import { Fifo, invariants, MillraceError } from '@millrace/record'
 import { type HandOutEnd, jobKey } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { NO_LOCK } from '../state/consumer-limits.ts'
 import { JobsInTransit } from '../state/jobs-in-transit.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { MemberMessage } from './member-table.ts'
 
 export type EndedMessage = Extract<MemberMessage, { type: 'ended' }>

@@ -3,7 +3,7 @@
  * record is only returned, and the next handler decides again.
  */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import type { KeyId } from '../state/paused-keys.ts'
+import type { KeyId } from '../tables/paused-keys.ts'
 
 type State = Pick<ConsumerGroupState, 'handOuts'>
 

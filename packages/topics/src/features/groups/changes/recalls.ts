@@ -4,7 +4,7 @@
  */
 import type { KeyQueues } from '../dispatch/key-queues.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { NO_LOCK } from '../state/consumer-limits.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { MemberTable } from './member-table.ts'
 
 type State = Pick<ConsumerGroupState, 'handOuts' | 'lockedByCancel' | 'paused'>

@@ -9,7 +9,7 @@ import { isAscending } from '@millrace/record'
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { OpenRecord } from '../state/hand-out-records.ts'
-import type { KeyId } from '../state/paused-keys.ts'
+import type { KeyId } from '../tables/paused-keys.ts'
 
 /** The outcome that a member reports for records that it holds. */
 export interface Settlement {

@@ -3,8 +3,8 @@
  * results are in transit, and cancelled records whose handlers may still run.
  */
 import type { CancelledRecord, ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { NO_LOCK } from '../state/consumer-limits.ts'
 import type { GroupTransit } from '../state/jobs-in-transit.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { RecordQueues } from './record-queues.ts'
 
 type State = Pick<ConsumerGroupState, 'listed' | 'lockedByCancel' | 'isFree' | 'removed'>

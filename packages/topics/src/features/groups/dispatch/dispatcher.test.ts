@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 import type { ChangeEffect } from '../state/change-effect.ts'
 import type { GroupChange } from '../state/consumer-change.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { CONSUMER_LIMITS, NO_LOCK } from '../state/consumer-limits.ts'
+import { CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-limits.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { LowestFirst } from './lowest-first.ts'
 

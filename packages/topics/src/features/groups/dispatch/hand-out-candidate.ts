@@ -1,6 +1,6 @@
 /** What a rule of hand-out-rules.ts sees of a record, and what it may answer. */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { NO_LOCK } from '../state/consumer-limits.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holders, MemberCapacity } from './holders.ts'
 import type { KeyPauses } from './key-pauses.ts'

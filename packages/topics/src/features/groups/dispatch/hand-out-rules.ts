@@ -27,7 +27,7 @@
  *   their records take the shortcut;
  * - a term in queue-reports.ts, if the blocked records count as delayed in the group's lag.
  */
-import { NO_LOCK } from '../state/consumer-limits.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { Candidate, HandOutRefusal, RuleParts } from './hand-out-candidate.ts'
 
 /**

@@ -1,9 +1,9 @@
 /** The records that the members of a consumer group hold, as its leader counts them: with hand-outs that are in flight. */
 import { invariants } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { NO_LOCK } from '../state/consumer-limits.ts'
-import { OffsetMap } from '../state/offset-map.ts'
-import { isRun } from '../state/offset-run.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
+import { OffsetMap } from '../tables/offset-map.ts'
+import { isRun } from '../tables/offset-run.ts'
 
 type State = Pick<ConsumerGroupState, 'isFree' | 'listed'>
 

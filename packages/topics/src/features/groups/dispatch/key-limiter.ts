@@ -1,7 +1,7 @@
 /** Applies a consumer group's current per-key limits to its queues. An unordered group gets queues by key only for them. */
 import type { ConsumerOrder, KeyLimits } from '../../../catalogue/group-settings.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { CANCEL_LOCK_MS, CONSUMER_LIMITS, NO_LOCK } from '../state/consumer-limits.ts'
+import { CANCEL_LOCK_MS, CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-limits.ts'
 import type { Blockers } from './blockers.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holdings } from './holdings.ts'

@@ -1,7 +1,7 @@
 import { Fifo, keyHash } from '@millrace/record'
 import { describe, expect, test, vi } from 'vitest'
 import { MEMBER, OneMemberGroup } from '../../../testing/one-member-group.ts'
-import { keyIdOf } from '../state/paused-keys.ts'
+import { keyIdOf } from '../tables/paused-keys.ts'
 
 /** These two have the same CRC-32. */
 const [ANN, TWIN] = ['plumless', 'buckeroo']

@@ -6,7 +6,7 @@
  * A resume puts the key's records back, in front of later ones.
  */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import type { KeyId } from '../state/paused-keys.ts'
+import type { KeyId } from '../tables/paused-keys.ts'
 import type { Holdings } from './holdings.ts'
 import { PendingOffsets } from './pending-offsets.ts'
 

@@ -6,7 +6,7 @@
  * own queue, so that it can get the key's next records early.
  */
 import { type Fifo, invariants, KeyHashMap } from '@millrace/record'
-import { NO_LOCK } from '../state/consumer-limits.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from './hand-out-candidate.ts'
 import { firstRefusal, wasTried } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'

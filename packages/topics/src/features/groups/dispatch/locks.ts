@@ -1,5 +1,5 @@
 /** The state of one key lock in `LockQueues`. */
-import { NO_LOCK } from '../state/consumer-limits.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { QueuedItem } from './lowest-first.ts'
 import type { PendingOffsets } from './pending-offsets.ts'
 

@@ -7,7 +7,7 @@
  */
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { NO_LOCK } from '../state/consumer-limits.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { Holdings } from './holdings.ts'
 import type { RecordQueues } from './record-queues.ts'
 import type { RunShortcut } from './run-shortcut.ts'

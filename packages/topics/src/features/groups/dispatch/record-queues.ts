@@ -5,7 +5,7 @@
  * `LockQueues` if the group is ordered, and in `KeyQueues` if it is unordered and has per-key limits.
  */
 import type { Fifo } from '@millrace/record'
-import { NO_LOCK } from '../state/consumer-limits.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from './hand-out-candidate.ts'
 import { firstRefusal } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'

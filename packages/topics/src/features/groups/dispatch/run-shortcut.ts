@@ -8,8 +8,8 @@
  */
 import type { Fifo } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { NO_LOCK } from '../state/consumer-limits.ts'
-import { hasNoLocks, isRun } from '../state/offset-run.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
+import { hasNoLocks, isRun } from '../tables/offset-run.ts'
 import type { Taker } from './hand-out-candidate.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'

@@ -1,7 +1,7 @@
 /** The key hashes of the scanned records that a consumer group may still defer, so that deferring reads nothing. */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { NO_LOCK } from '../state/consumer-limits.ts'
-import { hasNoLocks } from '../state/offset-run.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
+import { hasNoLocks } from '../tables/offset-run.ts'
 
 const PAGE_OFFSETS = 1_024
 const SWEPT_PAGES_MIN = 2

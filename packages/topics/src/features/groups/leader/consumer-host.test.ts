@@ -8,7 +8,7 @@ import { NO_FLOWS } from '../../../testing/topics-options.ts'
 import type { MemberMessage } from '../changes/member-table.ts'
 import type { KeyAnswer, KeyQuery } from '../dispatch/moved-keys.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
 import type { MemberChannel } from './active-group.ts'
 import { ConsumerHost } from './consumer-host.ts'
 

@@ -2,9 +2,9 @@
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
 import type { KeyAnswer, KeyQuery, MovedKeys } from '../dispatch/moved-keys.ts'
+import type { GroupsReplica } from '../reads/groups-replica.ts'
+import { recordTimes } from '../reads/record-times.ts'
 import type { ActiveGroup } from './active-group.ts'
-import type { GroupsReplica } from './groups-replica.ts'
-import { recordTimes } from './record-times.ts'
 
 /** Interval for asking other partitions whether they hold older records of keys that are blocked here. */
 export const ASK_MS = 20

@@ -14,9 +14,9 @@ import type { LeaderCatalogue } from '../../../partition/leader-catalogue.ts'
 import type { TakeLetters } from '../changes/changes-in-flight.ts'
 import { type Draft, LetterReader, type Parking } from '../letters/letter-reader.ts'
 import { targetProblem } from '../letters/letter-record.ts'
+import type { GroupsReplica } from '../reads/groups-replica.ts'
 import type { Letter } from '../state/consumer-change.ts'
 import { lacksLetter } from '../state/listed-records.ts'
-import type { GroupsReplica } from './groups-replica.ts'
 
 export interface LetterSenderOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>

@@ -1,7 +1,7 @@
 /** How far the node's memory lets a consumer group's state grow in one partition. */
-import type { MemoryAccount } from '../../../base/memory-account.ts'
+import type { MemoryAccount } from '../../../memory/memory-account.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
 
 /**
  * Limit on open records under memory pressure. Workers can continue, but a group whose records all fail stops early.

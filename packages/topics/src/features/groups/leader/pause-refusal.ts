@@ -1,11 +1,11 @@
 /** Decides whether a partition's leader accepts the pause of a key. */
 import { ConsumerGroupChangeSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import type { MemoryAccount } from '../../../base/memory-account.ts'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
-import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
-import type { KeyId } from '../state/paused-keys.ts'
-import type { GroupsReplica } from './groups-replica.ts'
+import type { MemoryAccount } from '../../../memory/memory-account.ts'
+import type { GroupsReplica } from '../reads/groups-replica.ts'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
+import type { KeyId } from '../tables/paused-keys.ts'
 
 /** @returns INVALID_ARGUMENT, THROTTLED, UNSUPPORTED or CHANGE_IN_PROGRESS; undefined if the key may be paused */
 export function pauseRefusal(

@@ -2,10 +2,10 @@
 import type { NodeEvent } from '@millrace/raft-node'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { KeyPauses, Unread } from '../dispatch/key-pauses.ts'
-import { keyIdOf } from '../state/paused-keys.ts'
+import type { GroupsReplica } from '../reads/groups-replica.ts'
+import { storedKeys } from '../reads/stored-keys.ts'
+import { keyIdOf } from '../tables/paused-keys.ts'
 import type { ActiveGroup } from './active-group.ts'
-import type { GroupsReplica } from './groups-replica.ts'
-import { storedKeys } from './stored-keys.ts'
 
 export class PausedRecords {
   readonly #replica: GroupsReplica

@@ -1,7 +1,8 @@
 /** Applies the ends of hand-outs, and what operators do with the records that have failed. */
+
+import { CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-limits.ts'
 import type { EndedRecords } from './change-effect.ts'
 import type { ChangePosition, HandOutEnd, Release } from './consumer-change.ts'
-import { CONSUMER_LIMITS, NO_LOCK } from './consumer-limits.ts'
 import type { OpenRecord } from './hand-out-records.ts'
 import type { HandOut } from './hand-out-table.ts'
 import { keyMarksOf } from './key-marks.ts'

@@ -1,10 +1,10 @@
 /** Applies the hand-outs of a consumer group's change. */
 import { invariants } from '@millrace/record'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
+import { isRun } from '../tables/offset-run.ts'
 import type { ChangePosition, HandOutStart } from './consumer-change.ts'
-import { CONSUMER_LIMITS } from './consumer-limits.ts'
 import { HandOutRecords, type OpenRecord } from './hand-out-records.ts'
 import { copyOf, type HandOut } from './hand-out-table.ts'
-import { isRun } from './offset-run.ts'
 import type { RecordLedger } from './record-ledger.ts'
 
 type Ledger = Pick<RecordLedger, 'past' | 'handOuts' | 'listed' | 'isFree' | 'areFree'>

@@ -1,9 +1,9 @@
 /** The decoded form of `cursor` entries, which change consumer groups. */
 import type { AddressedRecords, OffsetSpan } from '@millrace/proto'
-import type { KeyedOffsets } from './deferred-records.ts'
+import type { KeyedOffsets } from '../tables/deferred-records.ts'
+import type { KeyId, PausedKey } from '../tables/paused-keys.ts'
 import type { KeyMarks } from './key-marks.ts'
 import type { LetterOrigin } from './letters-in-transit.ts'
-import type { KeyId, PausedKey } from './paused-keys.ts'
 
 /** How a hand-out ends for some of its records. `postponed` is `returned` with a delay. */
 export type Outcome = 'done' | 'retry' | 'parked' | 'returned' | 'died' | 'postponed'

@@ -1,10 +1,10 @@
 import { FEATURE_LEVEL } from '@millrace/record'
 import { beforeEach, expect, test, vi } from 'vitest'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
 import type { ChangeEffect } from './change-effect.ts'
 import type { GroupChange } from './consumer-change.ts'
 import { decodeConsumersEntry, encodeConsumersEntry } from './consumer-entry-codec.ts'
 import { ConsumerGroupState } from './consumer-group-state.ts'
-import { CONSUMER_LIMITS } from './consumer-limits.ts'
 import { decodeConsumers, encodeGroup } from './consumers-checkpoint.ts'
 
 const GROUP = 3

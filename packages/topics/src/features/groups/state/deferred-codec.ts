@@ -8,7 +8,7 @@ import {
   encodeValues,
   valueAt,
 } from '@millrace/proto'
-import type { KeyedOffsets } from './deferred-records.ts'
+import type { KeyedOffsets } from '../tables/deferred-records.ts'
 
 export function encodeDeferred({ offsets, keys }: KeyedOffsets): DeferredRecords {
   return create(DeferredRecordsSchema, { offsets: encodeOffsets(offsets), keys: encodeValues(keys) })

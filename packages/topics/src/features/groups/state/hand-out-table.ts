@@ -1,10 +1,10 @@
 /** The hand-outs of a consumer group in a partition, by fence and by offset. Part of the replicated state. */
 import { invariants } from '@millrace/record'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
+import { OffsetMap } from '../tables/offset-map.ts'
+import { isRun } from '../tables/offset-run.ts'
 import type { MemberDeadline } from './consumer-change.ts'
-import { NO_LOCK } from './consumer-limits.ts'
 import type { HandOutRecords } from './hand-out-records.ts'
-import { OffsetMap } from './offset-map.ts'
-import { isRun } from './offset-run.ts'
 
 export interface HandOut {
   readonly fence: number

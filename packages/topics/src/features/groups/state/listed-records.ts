@@ -1,5 +1,5 @@
 /** The records of a group that wait for another attempt or are parked, by offset, with a count for each key. */
-import { NO_LOCK } from './consumer-limits.ts'
+import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { OpenRecord } from './hand-out-records.ts'
 import type { KeyMarks } from './key-marks.ts'
 

@@ -1,7 +1,7 @@
 /** The stored form of paused keys, in entries and in checkpoints. */
 import { create } from '@bufbuild/protobuf'
 import { type StoredKeyPause, StoredKeyPauseSchema } from '@millrace/proto'
-import type { KeyId, PausedKey } from './paused-keys.ts'
+import type { KeyId, PausedKey } from '../tables/paused-keys.ts'
 
 export function encodePause({ hash, digest, sinceMs = 0 }: KeyId & Partial<PausedKey>): StoredKeyPause {
   return create(StoredKeyPauseSchema, { hash, digest: digestBytes(digest), since: BigInt(sinceMs) })

@@ -6,13 +6,13 @@
  * deferred record is still free, or still held.
  */
 import type { OutcomeName } from '@millrace/proto'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
+import type { KeyedOffsets } from '../tables/deferred-records.ts'
+import { PassedOffsets } from '../tables/passed-offsets.ts'
+import { OUTCOMES_LEVEL, type OutcomesSnapshot, RecordOutcomes } from '../tables/record-outcomes.ts'
 import type { ChangeEffect, EndedRecords } from './change-effect.ts'
-import { CONSUMER_LIMITS } from './consumer-limits.ts'
-import type { KeyedOffsets } from './deferred-records.ts'
 import { copyOf, type HandOut, HandOutTable } from './hand-out-table.ts'
 import { type ListedRecord, ListedRecords } from './listed-records.ts'
-import { PassedOffsets } from './passed-offsets.ts'
-import { OUTCOMES_LEVEL, type OutcomesSnapshot, RecordOutcomes } from './record-outcomes.ts'
 
 /** The deferred records are not part of it, because a checkpoint writes only their changed rows. */
 export interface LedgerSnapshot {

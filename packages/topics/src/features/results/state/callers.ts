@@ -6,8 +6,8 @@
 import { create } from '@bufbuild/protobuf'
 import { CallerRowSchema, type Decision } from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'
-import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
+import { MEMORY_SIZES } from '../../../memory/memory-sizes.ts'
 import type { CallPart } from './outbox.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 

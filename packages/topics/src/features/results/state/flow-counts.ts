@@ -12,8 +12,8 @@ import {
   type JobSource,
   type JobsReport,
 } from '@millrace/proto'
-import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { messageCodec, type Row, RowTable } from '../../../checkpoints/row-table.ts'
+import { MEMORY_SIZES } from '../../../memory/memory-sizes.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 
 export function endedOf(counts: JobCounts | undefined): bigint {

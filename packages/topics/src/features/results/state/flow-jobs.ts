@@ -7,8 +7,8 @@
  */
 import type { AddedJobs, OutcomeName, SentJobs } from '@millrace/proto'
 import { type FlowName, invariants } from '@millrace/record'
-import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { type Row, RowTable } from '../../../checkpoints/row-table.ts'
+import { MEMORY_SIZES } from '../../../memory/memory-sizes.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
 import type { AppliedChange } from '../../groups/state/partition-consumers.ts'

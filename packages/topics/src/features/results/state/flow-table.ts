@@ -9,8 +9,8 @@ import {
   type WaitingFlow,
 } from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'
-import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { messageCodec, type Row, type RowChanges, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
+import { MEMORY_SIZES } from '../../../memory/memory-sizes.ts'
 import { FlowCounts } from './flow-counts.ts'
 import { flowKey } from './flow-names.ts'
 import { keyHashOf, outerFlowOf, withoutOuterFlow } from './last-record.ts'

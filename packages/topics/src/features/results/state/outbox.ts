@@ -13,8 +13,8 @@ import {
   OutboxRowSchema,
 } from '@millrace/proto'
 import { Fifo, invariants, MillraceError, recordSetIndex } from '@millrace/record'
-import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
+import { MEMORY_SIZES } from '../../../memory/memory-sizes.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
 import { type LetterOrigin, LettersInTransit } from '../../groups/state/letters-in-transit.ts'

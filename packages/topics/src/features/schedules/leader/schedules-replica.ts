@@ -3,7 +3,7 @@ import type { PurgeRow } from '@millrace/proto'
 import type { CoreMachine } from '../../../partition/core-machine.ts'
 import type { CoreReplica } from '../../../partition/core-replica.ts'
 import type { AppendBatch, Appended } from '../../../partition/partition.ts'
-import type { ResultsOfJobs } from '../../groups/leader/groups-replica.ts'
+import type { ResultsOfJobs } from '../../groups/reads/groups-replica.ts'
 import type { PartitionConsumers } from '../../groups/state/partition-consumers.ts'
 import type { PartitionSchedules } from '../state/partition-schedules.ts'
 

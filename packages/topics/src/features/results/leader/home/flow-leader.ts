@@ -16,7 +16,7 @@ import {
   type WaitingFlow,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import type { EndRequest } from '../../../../base/memory-account.ts'
+import type { EndRequest } from '../../../../memory/memory-account.ts'
 import { flowKey } from '../../state/flow-names.ts'
 import { compareIds, flowBytes, hasOtherKey, outerKeyOf } from '../../state/flow-table.ts'
 import { hasKey, outerFlowOf } from '../../state/last-record.ts'

@@ -14,7 +14,7 @@ import {
   type ReportJobsRequest,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import { MEMORY_SIZES } from '../../../../base/memory-sizes.ts'
+import { MEMORY_SIZES } from '../../../../memory/memory-sizes.ts'
 import { FlowCounts } from '../../state/flow-counts.ts'
 import { targetKey } from '../../state/outbox.ts'
 import { RESULT_LIMITS } from '../../state/result-limits.ts'

@@ -4,7 +4,7 @@
  */
 import type { OffsetSpan } from '@millrace/proto'
 import { firstWhere } from '@millrace/record'
-import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { MEMORY_SIZES } from '../../../memory/memory-sizes.ts'
 import { CONSUMER_LIMITS } from './consumer-limits.ts'
 
 /** Records in ascending order, and the key hash of each. */

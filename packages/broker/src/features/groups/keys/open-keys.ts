@@ -6,10 +6,10 @@ import { GroupService, type OpenKeysResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { ConsumerGroupInfo, KeyAnswer, KeyQuery } from '@millrace/topics/consumers'
-import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
-import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { PartitionMethod } from '../../core/cluster/node-call.ts'
-import { findGroup } from './group-admin.ts'
+import { checkPartition } from '../../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
+import type { PartitionMethod } from '../../../core/cluster/node-call.ts'
+import { findGroup } from '../group-admin.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
 

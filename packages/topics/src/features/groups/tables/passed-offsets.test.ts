@@ -2,11 +2,11 @@
 import { FEATURE_LEVEL } from '@millrace/record'
 import { afterEach, expect, test } from 'vitest'
 import { SettledRanges } from '../../results/state/settled-ranges.ts'
-import type { GroupChange } from './consumer-change.ts'
-import { encodeConsumersEntry } from './consumer-entry-codec.ts'
-import type { ConsumerGroupState } from './consumer-group-state.ts'
+import type { GroupChange } from '../state/consumer-change.ts'
+import { encodeConsumersEntry } from '../state/consumer-entry-codec.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { PartitionConsumers } from '../state/partition-consumers.ts'
 import { CONSUMER_LIMITS } from './consumer-limits.ts'
-import { PartitionConsumers } from './partition-consumers.ts'
 
 const END = 600
 const OFFSETS = Array.from({ length: END }, (_, offset) => offset)

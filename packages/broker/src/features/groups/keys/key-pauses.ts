@@ -2,12 +2,12 @@
 import { GroupService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { DIGEST_BYTES, type KeyId, keyIdOf, orderRefusal } from '@millrace/topics/consumers'
-import { onPartitionLeaders } from '../../core/calls/routing.ts'
-import type { Row } from '../../core/calls/row.ts'
-import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { PartitionMethod } from '../../core/cluster/node-call.ts'
-import { ensureGroup, findGroup } from './group-admin.ts'
-import { inOneOrAll } from './group-moves.ts'
+import { onPartitionLeaders } from '../../../core/calls/routing.ts'
+import type { Row } from '../../../core/calls/row.ts'
+import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
+import type { PartitionMethod } from '../../../core/cluster/node-call.ts'
+import { ensureGroup, findGroup } from '../group-admin.ts'
+import { inOneOrAll } from '../group-moves.ts'
 import { assertKeyCalls } from './record-keys.ts'
 
 type Calls = typeof GroupService.method

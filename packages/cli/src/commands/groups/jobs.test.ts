@@ -4,8 +4,8 @@ import { PassThrough } from 'node:stream'
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, text } from '@millrace/client'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { runProgram } from '../program.ts'
-import { streamTerminal } from '../terminal/terminal.ts'
+import { runProgram } from '../../program.ts'
+import { streamTerminal } from '../../terminal/terminal.ts'
 
 let broker: Broker
 let client: Client

@@ -2,8 +2,8 @@
 import { ConsumerGroupChangeSchema, type OpenRecord as OpenRecordMessage } from '@millrace/proto'
 import type { Partition } from '@millrace/topics'
 import { type ConsumerGroupInfo, type ConsumerGroupState, keyIdOf } from '@millrace/topics/consumers'
-import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import type { OpenRecord } from './open-records.ts'
+import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
+import type { OpenRecord } from '../open-records.ts'
 
 const KEYS = ConsumerGroupChangeSchema.field.pauses
 

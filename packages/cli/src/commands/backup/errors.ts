@@ -1,6 +1,6 @@
 /** The exit codes of the backup commands. */
-import { CliError } from '../terminal/cli-error.ts'
-import { EXIT } from '../terminal/exit-code.ts'
+import { CliError } from '../../terminal/cli-error.ts'
+import { EXIT } from '../../terminal/exit-code.ts'
 
 /** The codes of BackupError that mean a wrong command line or setting. */
 const USAGE_ERRORS = ['OUT_EXISTS', 'NOT_A_BACKUP', 'UNKNOWN_TOPIC', 'INVALID_STORE', 'NO_CUT', 'WRONG_KEY']

@@ -4,8 +4,8 @@
  */
 import { create, type DescMethodUnary } from '@bufbuild/protobuf'
 import { type BlockedKey, type OpenRecord, Permission } from '@millrace/proto'
-import type { Row } from '../../core/calls/row.ts'
-import type { AnswerOf } from '../../core/cluster/call-options.ts'
+import type { Row } from '../../../core/calls/row.ts'
+import type { AnswerOf } from '../../../core/cluster/call-options.ts'
 
 /**
  * Below this feature level, some nodes may not know that handlers' progress notes need the read permission, and would

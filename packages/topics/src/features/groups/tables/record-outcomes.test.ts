@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import type { GroupChange } from './consumer-change.ts'
-import { ConsumerGroupState } from './consumer-group-state.ts'
+import type { GroupChange } from '../state/consumer-change.ts'
+import { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { decodeConsumers, encodeGroup } from '../state/consumers-checkpoint.ts'
 import { CONSUMER_LIMITS } from './consumer-limits.ts'
-import { decodeConsumers, encodeGroup } from './consumers-checkpoint.ts'
 import { OUTCOMES_LEVEL } from './record-outcomes.ts'
 
 function apply(state: ConsumerGroupState, change: Partial<GroupChange>, level = OUTCOMES_LEVEL): void {

@@ -1,13 +1,13 @@
 /** The commands below `millrace groups` for one job, which is named by its position or as the newest record of a key. */
 import type { Client, FoundRecord, LatestOf, RecordName } from '@millrace/client'
 import { type Command, Option } from 'commander'
-import type { JsonFlags } from '../options/common-options.ts'
-import { type KeyFlags, keyBytes } from '../options/key-options.ts'
-import { printFoundRecord } from '../reports/group-report.ts'
-import { CliError } from '../terminal/cli-error.ts'
-import { EXIT } from '../terminal/exit-code.ts'
-import { parseCount, parseDuration } from '../terminal/quantities.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import type { JsonFlags } from '../../options/common-options.ts'
+import { type KeyFlags, keyBytes } from '../../options/key-options.ts'
+import { printFoundRecord } from '../../reports/group-report.ts'
+import { CliError } from '../../terminal/cli-error.ts'
+import { EXIT } from '../../terminal/exit-code.ts'
+import { parseCount, parseDuration } from '../../terminal/quantities.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import { inGroup, withClient } from './group-command.ts'
 
 interface JobFlags extends JsonFlags, Pick<KeyFlags, 'keyEncoding'> {

@@ -1,14 +1,14 @@
 /** `millrace groups pause`, `resume` and `keys`: stop and continue a group, or one of its keys. */
 import { GroupService } from '@millrace/proto'
 import type { Command } from 'commander'
-import { ask, change } from '../cluster/node-api.ts'
-import { clusterOf, type JsonFlags } from '../options/common-options.ts'
-import { addKeyOptions, type KeyFlags, keyOf } from '../options/key-options.ts'
-import { blockedKeyJson, printBlockedKeys } from '../reports/blocked-keys-report.ts'
-import { CliError } from '../terminal/cli-error.ts'
-import { EXIT } from '../terminal/exit-code.ts'
-import { parseCount } from '../terminal/quantities.ts'
-import type { Terminal } from '../terminal/terminal.ts'
+import { ask, change } from '../../cluster/node-api.ts'
+import { clusterOf, type JsonFlags } from '../../options/common-options.ts'
+import { addKeyOptions, type KeyFlags, keyOf } from '../../options/key-options.ts'
+import { blockedKeyJson, printBlockedKeys } from '../../reports/blocked-keys-report.ts'
+import { CliError } from '../../terminal/cli-error.ts'
+import { EXIT } from '../../terminal/exit-code.ts'
+import { parseCount } from '../../terminal/quantities.ts'
+import type { Terminal } from '../../terminal/terminal.ts'
 import { inGroup, withClient } from './group-command.ts'
 
 const { pauseKey, resumeKey, listBlockedKeys } = GroupService.method

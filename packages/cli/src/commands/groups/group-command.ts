@@ -1,7 +1,7 @@
 /** What the commands below `millrace groups` share. */
 import type { Client, ClientOptions } from '@millrace/client'
 import type { Command } from 'commander'
-import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
+import { clusterCommand, clusterOf, type JsonFlags } from '../../options/common-options.ts'
 
 export function inGroup(name: string, description: string): Command {
   return clusterCommand(name, description).argument('<TOPIC>').argument('<GROUP>')

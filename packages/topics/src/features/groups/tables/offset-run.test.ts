@@ -2,8 +2,8 @@ import { seededRandom } from '@millrace/log-store/testing'
 import { isAscending } from '@millrace/record'
 import { expect, test, vi } from 'vitest'
 import { MEMBER, OneMemberGroup } from '../../../testing/one-member-group.ts'
-import { ConsumerGroupState } from './consumer-group-state.ts'
-import { HandOutRecords } from './hand-out-records.ts'
+import { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { HandOutRecords } from '../state/hand-out-records.ts'
 import { isRun } from './offset-run.ts'
 
 vi.mock('./offset-run.ts', { spy: true })

@@ -13,12 +13,12 @@ import {
 import { checkNumber } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
-import type { PartitionMethod } from '../../core/cluster/node-call.ts'
-import { findGroup } from './group-admin.ts'
-import { inOneOrAll } from './group-moves.ts'
+import type { PartitionMethod } from '../../../core/cluster/node-call.ts'
+import { findGroup } from '../group-admin.ts'
+import { inOneOrAll } from '../group-moves.ts'
+import { timestampOf } from '../record-timestamp.ts'
 import { formatKeyId } from './key-pauses.ts'
 import { assertKeyCalls, listedKeys } from './record-keys.ts'
-import { timestampOf } from './record-timestamp.ts'
 
 type Method = typeof GroupService.method.listBlockedKeys
 
