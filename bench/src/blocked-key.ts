@@ -1,5 +1,5 @@
 /**
- * What one blocked key with a large backlog costs the other keys of its partition: rate, memory, and the first hand-out of a
+ * The cost of one blocked key with a large backlog for the other keys of its partition: rate, memory, and the first hand-out of a
  * new leader. Two topics of one partition get the same healthy jobs, and only one has the backlog. No speed is judged.
  */
 import { EventEmitter, once } from 'node:events'

@@ -27,7 +27,7 @@ const TIME_STEP_MS_MAX = 0x7fff_ffff
 const RECORD_OVERHEAD_BYTES = 64
 const HEADER_OVERHEAD_BYTES = 16
 
-/** What one run has done in a partition. */
+/** The result of one run in a partition. */
 export interface CopiedPartition {
   readonly partition: number
   /** Records that this run has stored. */

@@ -11,9 +11,11 @@ export interface KeyFlags {
 }
 
 export function addKeyOptions(command: Command): Command {
-  return command
-    .option('--key <KEY>', 'only this key')
-    .addOption(new Option('--key-encoding <NAME>', 'the key is binary, and encoded').choices(['base64']))
+  return command.option('--key <KEY>', 'only this key').addOption(keyEncodingOption())
+}
+
+export function keyEncodingOption(): Option {
+  return new Option('--key-encoding <NAME>', 'the key is binary, and encoded').choices(['base64'])
 }
 
 /** The key as an option of a call; empty without `--key`. @throws CliError */

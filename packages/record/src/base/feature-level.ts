@@ -30,7 +30,7 @@
  *     with the id; `eraseAll`; drains, removals and a raised replication that avoid nodes which are down or full; the
  *     time of the last backup.
  * 22  Deferred records, which let other keys pass a blocked one beyond the window; paused keys; keys in lists of open
- *     records; the permission `backup`.
+ *     records; dead letters; the permission `backup`.
  */
 
 /**

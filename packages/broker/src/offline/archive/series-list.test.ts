@@ -1,4 +1,4 @@
-/** What the names of an archive's objects decide: the listed moments, the chosen cut, and what is pruned. */
+/** The names of an archive's objects decide the listed moments, the chosen cut, and the series to prune. */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MemoryStore } from '../../testing/memory-store.ts'

@@ -1,4 +1,4 @@
-/** What the commands below `millrace groups` share. */
+/** The arguments and the client that the commands below `millrace groups` share. */
 import type { Client, ClientOptions } from '@millrace/client'
 import type { Command } from 'commander'
 import { clusterCommand, clusterOf, type JsonFlags } from '../../options/common-options.ts'

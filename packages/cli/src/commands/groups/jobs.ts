@@ -2,7 +2,7 @@
 import type { Client, FoundRecord, LatestOf, RecordName } from '@millrace/client'
 import { type Command, Option } from 'commander'
 import type { JsonFlags } from '../../options/common-options.ts'
-import { type KeyFlags, keyBytes } from '../../options/key-options.ts'
+import { type KeyFlags, keyBytes, keyEncodingOption } from '../../options/key-options.ts'
 import { printFoundRecord } from '../../reports/group-report.ts'
 import { CliError } from '../../terminal/cli-error.ts'
 import { EXIT } from '../../terminal/exit-code.ts'
@@ -69,7 +69,7 @@ function ofJob(name: string, description: string): Command {
     .addOption(
       new Option('--latest-of <KEY>', 'instead: the newest record of this key').conflicts(['partition', 'offset']),
     )
-    .addOption(new Option('--key-encoding <NAME>', 'the key is binary, and encoded').choices(['base64']))
+    .addOption(keyEncodingOption())
 }
 
 /** @param retries whether `run` retries while no node responds, as the look-up of a key does */

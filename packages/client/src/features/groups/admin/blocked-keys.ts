@@ -6,7 +6,7 @@ import { type ListedKey, numberOf, withKey } from './open-records.ts'
 /** A key whose records wait. The key is read from the first of them, so a paused key without records has none. */
 export interface BlockedKey extends ListedKey {
   /**
-   * What the records wait for: a resume, the retry of an earlier record, the key's rate, fewer failures of the key, its
+   * The records wait for a resume, the retry of an earlier record, the key's rate, fewer failures of the key, its
    * older records in another partition, or a handler.
    */
   readonly reason: 'paused' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'

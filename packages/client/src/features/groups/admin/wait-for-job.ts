@@ -62,7 +62,7 @@ export async function waitForJob(
   }
 }
 
-/** What `append` returns has the time of the append, and so has a received record. */
+/** The result of `append` has the time of the append, and so has a received record. */
 function timestampOf(record: RecordName | LatestOf): number | undefined {
   const timestamp = (record as { readonly timestamp?: unknown } | undefined)?.timestamp
   return isInRange('time', timestamp) ? timestamp : undefined

@@ -22,7 +22,7 @@ interface ReportParts {
   readonly isUnordered: boolean
 }
 
-/** What the queued records of a key wait for, unless the key is paused. */
+/** The reason why the queued records of a key wait, unless the key is paused. */
 export type Obstacle = 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
 
 export interface BlockedKey extends QueuedKey {

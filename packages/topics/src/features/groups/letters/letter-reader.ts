@@ -33,7 +33,7 @@ export interface LetterTarget {
   readonly hasCapacity: (partition: number) => boolean
 }
 
-/** What an earlier search has learnt about a parking whose letter had to wait. */
+/** The result of an earlier read of a parked record whose letter had to wait. */
 type EarlierRead = { readonly hash: number | null } | { readonly damage: string; readonly retryAtMs: number }
 
 const DAMAGE_RETRY_MS = 5_000
