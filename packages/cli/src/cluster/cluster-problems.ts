@@ -146,7 +146,7 @@ function partitionProblem(partition: PartitionSummary, down: ReadonlySet<number>
   return [{ text: `${name} is under-replicated: ${lagText(partition)}`, cause }]
 }
 
-/** Partitions that have fewer replicas than their topic should have, as after a recovery. */
+/** Partitions that have fewer replicas than their topic should have, as while a recovered cluster grows. */
 function missingReplicas(
   { nodes, partitions }: ClusterSummary,
   { name, config, partitions: wanted }: Topic,
@@ -159,6 +159,8 @@ function missingReplicas(
       return [{ text: `${name}/${partition} has no replica on any node that answers`, cause: 'no replica' }]
     // Only a leader knows the number of voters.
     if (found.voters === 0 || found.voters >= replication) return []
+    // A single node has all the replicas that it can have. `singleNodeHints` names such topics.
+    if (nodes.length === 1) return []
     const copying = [...found.copies.keys()]
     // The partition is listed as under-replicated, with the progress of that copy.
     if (copying.some(node => found.faults.has(node))) return []

@@ -89,19 +89,28 @@ async function stopAll(): Promise<void> {
   running = []
 }
 
-test('a node that is added after a restore onto other nodes catches up', { timeout: 120_000 }, async () => {
+test('a restore onto one node is healthy, and a node that is added catches up', { timeout: 120_000 }, async () => {
   const three = await clusterSettings(1, 2, 3)
   await initCluster(three.map(configOf))
-  await createBackup({ urls: [await start(...three)], out: backup })
+  const original = await start(...three)
+  await run('topics', 'create', 'orders', '--partitions', '1', '--url', original)
+  await createBackup({ urls: [original], out: backup })
   await stopAll()
   const [one] = await clusterSettings(5)
   await restore(one!)
   const url = await start(one!)
+  expect(await run('cluster', 'status', '--wait', '--url', url)).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringMatching(/Healthy.*\nthe cluster has one node, so 1 replicated topic has only one copy/),
+  })
   await run('topics', 'create', 'later', '--url', url)
   const [added] = await clusterSettings(2)
   expect(await run('cluster', 'add-node', '2', '--no-wait', '--url', url)).toMatchObject({ exitCode: 0 })
   await initJoiningNode(configOf(added!), { urls: [url] })
   expect((await run('topics', 'list', '--url', await start(added!))).stdout).toContain('later')
+  await expect
+    .poll(async () => await run('cluster', 'status', '--url', url), PATIENCE)
+    .toMatchObject({ exitCode: 1, stdout: expect.stringContaining('orders/0 has 2 of 3 replicas') })
 })
 
 test('names the topics that have expired in the backup, and its advice keeps them', { timeout: 60_000 }, async () => {

@@ -20,7 +20,7 @@ import { ask, describeCluster } from '../cluster/node-api.ts'
 import { nodeReports } from '../cluster/node-reports.ts'
 import { isBeingRemoved } from '../cluster/replica-faults.ts'
 import { storedDataJson, storedDataLines } from '../cluster/stored-data.ts'
-import { formatBytes, formatCount } from '../terminal/quantities.ts'
+import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { growthHints } from './growing-topics.ts'
@@ -56,6 +56,7 @@ export async function clusterStatus(given: ClusterTarget): Promise<ClusterStatus
     ...upgradeHints(summary.nodes.flatMap(({ status }) => status ?? [])),
     ...(members === undefined ? [] : drainedHints(members, summary)),
     ...replicationHints((await topics) ?? [], summary.nodes.filter(({ status }) => !isBeingRemoved(status)).length),
+    ...singleNodeHints((await topics) ?? [], summary),
     ...growthHints((await topics) ?? []),
   ]
   const settings = new Map(
@@ -135,6 +136,14 @@ export function replicationHints(topics: readonly Topic[], nodes: number): reado
       `${name} has ${replication} of ${usual} usual replicas: ${change(usual)}; if that is meant, ${change(replication)}`,
     ]
   })
+}
+
+/** Topics keep their replication in a restore or a recovery onto one node. */
+function singleNodeHints(topics: readonly Topic[], { nodes }: ClusterSummary): readonly string[] {
+  const count = topics.filter(({ config }) => (config?.replication ?? 0) > 1).length
+  if (nodes.length > 1 || count === 0) return []
+  const have = formatCounted(count, 'replicated topic has', 'replicated topics have')
+  return [`the cluster has one node, so ${have} only one copy; unless this is a rehearsal: millrace cluster add-node`]
 }
 
 export function isHealthy({ problems, warnings }: ClusterStatus): boolean {
