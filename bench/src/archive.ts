@@ -50,7 +50,7 @@ export async function benchArchive(args: readonly string[]): Promise<void> {
     ] as const) {
       await using cluster = await startCluster({ nodes, secure: false, processes: LocalCluster })
       await using client = cluster.connect()
-      await client.topics.create('load', { partitions: 3, retentionBytes: 4e9 })
+      await client.topics.create('load', { partitions: 3, retentionBytes: 8e9 })
       const topic = client.topic('load', { value: bytes })
       await measure({ cluster, topic, folder, address: `${address}/${randomBytes(4).toString('hex')}`, signal })
     }
@@ -148,19 +148,21 @@ async function oldestRecoveryPoint({ address, signal }: Bench, work: Promise<unk
 }
 
 async function fetchAndCreate(bench: Bench, bytesTotal: number): Promise<void> {
-  await load(bench, calls => calls * CALL.length * VALUE.length >= bytesTotal)
   const key = ['--key-file', 'key']
-  for (const args of [
-    ['create', '--out', 'backup'],
-    ['follow', bench.address, '--once', ...key],
-    ['fetch', bench.address, '--out', 'backup', ...key],
-  ]) {
+  const fill = () => load(bench, calls => calls * CALL.length * VALUE.length >= bytesTotal)
+  const measure = async (size: number, ...args: readonly string[]): Promise<void> => {
     const startMs = performance.now()
     const { peakBytes } = await (await start(bench, ...args)).ended
     const seconds = threeDigits((performance.now() - startMs) / 1_000)
-    print(`${args[0]} of ${mebibytes(bytesTotal)}: ${seconds} s, in ${mebibytes(peakBytes)}`)
+    print(`${args[0]} of ${mebibytes(size)}: ${seconds} s, in ${mebibytes(peakBytes)}`)
     rmSync(join(bench.folder, 'backup'), { recursive: true, force: true })
   }
+  await fill()
+  await measure(bytesTotal, 'create', '--out', 'backup')
+  await measure(bytesTotal, 'follow', bench.address, '--once', ...key)
+  await measure(bytesTotal, 'fetch', bench.address, '--out', 'backup', ...key)
+  await fill()
+  await measure(2 * bytesTotal, 'follow', bench.address, '--once', ...key)
 }
 
 async function manyPartitions(bench: Bench, partitions: number): Promise<void> {
