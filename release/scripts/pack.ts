@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import manifest from '../../package.json' with { type: 'json' }
 import { ROOT } from './bundle.mjs'
+import { removeSourceLinks } from './source-links.mjs'
 
 /**
  * Builds and packs `millrace` from the current sources without modifying the checkout.
@@ -16,6 +17,7 @@ export async function packMillrace(folder: string): Promise<string> {
   for (const file of globSync(['package.json', 'README.md', 'LICENSE', ...unbuilt], { cwd: ROOT }))
     cpSync(join(ROOT, file), join(folder, file), { recursive: true })
   await promisify(execFile)(process.execPath, [join(ROOT, 'release/scripts/build.mjs'), folder])
+  removeSourceLinks(folder)
   const args = ['pack', folder, '--ignore-scripts', '--silent', '--pack-destination', folder]
   const { stdout } = await promisify(execFile)('npm', args)
   return join(folder, stdout.trim())

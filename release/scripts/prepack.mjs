@@ -1,6 +1,8 @@
 /** Runs before the root package is packed. Installs the build tools first if this is a fresh clone. */
 import { execSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { removeSourceLinks } from './source-links.mjs'
 
 const INSTALL = 'npx -y pnpm@12 install --frozen-lockfile'
 
@@ -12,3 +14,5 @@ if (!existsSync(new URL('../../node_modules/rolldown-plugin-dts', import.meta.ur
   execSync(INSTALL, { cwd: new URL('../..', import.meta.url), env, stdio: ['ignore', 2, 2] })
 }
 await import('./build.mjs')
+// This step is last, so that a failed build leaves the pages unchanged.
+removeSourceLinks(fileURLToPath(new URL('../..', import.meta.url)))

@@ -11,16 +11,16 @@ export interface Link {
 }
 
 /** The text without blocks of code, in which brackets mean something else. */
-export function proseOf(page: string): string {
-  return readFileSync(join(ROOT, page), 'utf8')
+export function proseOf(page: string, root = ROOT): string {
+  return readFileSync(join(root, page), 'utf8')
     .replace(/^```.*?^```$/gms, '')
     .replace(/^ {4}.*$/gm, '')
 }
 
-export function linksOf(page: string): readonly Link[] {
-  const prose = proseOf(page).replace(/`[^`\n]*`/g, '')
-  return [...prose.matchAll(/\[[^\]]*\]\(([^()\s]+)\)/g)]
-    .map(([, target]) => target!)
+export function linksOf(page: string, root = ROOT): readonly Link[] {
+  const prose = proseOf(page, root).replace(/`[^`\n]*`/g, '')
+  return [...prose.matchAll(/\[[^\]]*\]\(([^()\s]+)\)|\b(?:href|src|srcset)="([^"]+)"/g)]
+    .map(([, markdown, html]) => markdown ?? html!)
     .filter(target => !/^[a-z]+:/.test(target))
     .map(target => {
       const [path = '', anchor] = target.split('#')

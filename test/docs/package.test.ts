@@ -1,16 +1,16 @@
 // @module-tag slow
 /** The package `millrace` holds the manual, everything that the manual links to, and everything that it imports. */
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
+import { removeSourceLinks } from '../../release/scripts/source-links.mjs'
+import { temporaryFolder } from '../end-to-end/base/testkit.ts'
 import { linksOf } from './links.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const FOLDERS = ['deploy', 'docs', 'examples', 'proto']
-/** Pages for people who work in a clone. They may link to sources, which the package lacks. */
-const FOR_MAINTAINERS = /^(CONTRIBUTING\.md|docs\/(internals|decisions)\/)/
 
 const run = (program: string, ...args: readonly string[]): string =>
   execFileSync(program, args, { cwd: ROOT, encoding: 'utf8' })
@@ -33,10 +33,12 @@ test('has the sources of its folders, and nothing that was installed, built or s
 })
 
 test('has the target of every link', () => {
+  using copy = temporaryFolder('packed-pages')
+  for (const page of pages) cpSync(join(ROOT, page), join(copy.path, page))
+  removeSourceLinks(copy.path)
   const broken = pages.flatMap(page =>
-    linksOf(page)
+    linksOf(page, copy.path)
       .filter(({ file }) => !packed.some(each => each === file || each.startsWith(join(file, '/'))))
-      .filter(({ file }) => !(FOR_MAINTAINERS.test(page) && /^(bench|packages|release|test)\//.test(file)))
       .map(({ file }) => `${page}: ${file}`),
   )
   expect(broken).toEqual([])
