@@ -1,5 +1,6 @@
 /*
- * The additions of each feature level. docs/operate/upgrade.md has the level of each release.
+ * The additions of each feature level. docs/operate/upgrade.md and docs/reference/earlier-releases.md have the level of
+ * each release.
  *
  *  2  Consumer groups; timestamps that go back after a wrong clock; event ids that name their topic.
  *  3  Changing topics, draining, balancing, racks.
