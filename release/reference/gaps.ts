@@ -22,7 +22,26 @@ export function gapsOf(project: ProjectReflection): readonly string[] {
   return [...new Set([...undescribed, ...unnamed, ...omitted])]
 }
 
-/** The name of a result's property, such as `partition`, may say all that there is to say. */
+/**
+ * Reads the rendered page, because only the renderer knows which nested and inherited fields get a row.
+ *
+ * @returns one line for each field whose description is the placeholder "-"
+ */
+export function undescribedFields(page: string): readonly string[] {
+  const gaps: string[] = []
+  let owner = ''
+  let hasDescriptions = false
+  for (const line of page.split('\n')) {
+    owner = /^## `\w+ (\w+)`/.exec(line)?.[1] ?? owner
+    // Tables of type parameters have "-" for a missing default.
+    hasDescriptions = line.endsWith('| Description |') || (hasDescriptions && line.startsWith('|'))
+    const field = /^\| ~*`([^`?]+).*\| - \|$/.exec(line)?.[1]
+    if (hasDescriptions && field !== undefined) gaps.push(`${owner}.${field} has no description`)
+  }
+  return gaps
+}
+
+/** Other properties than options are left to `undescribedFields`. */
 function needsDescription(declaration: DeclarationReflection): boolean {
   const parent = declaration.parent!
   if (declaration.isReference() || declaration.isDeprecated()) return false

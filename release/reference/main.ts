@@ -3,14 +3,14 @@
  *
  *     node release/reference/main.ts [FOLDER]      writes FOLDER/docs/reference/sdk (default: in the root)
  */
-import { rmSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Application, Converter, TSConfigReader, type TypeDocOptions } from 'typedoc'
 import type { PluginOptions } from 'typedoc-plugin-markdown'
 import manifest from '../package.json' with { type: 'json' }
 import { arrange } from './arrange.ts'
 import { flattenGetters, useOwnComment } from './corrections.ts'
-import { gapsOf } from './gaps.ts'
+import { gapsOf, undescribedFields } from './gaps.ts'
 import { PAGES } from './pages.ts'
 import { CompactTheme } from './theme.ts'
 
@@ -58,4 +58,6 @@ arrange(project)
 await typedoc.generateOutputs(project)
 // The index replaces TypeDoc's list of modules.
 rmSync(join(out, 'modules.md'))
+for (const page of readdirSync(out))
+  for (const gap of undescribedFields(readFileSync(join(out, page), 'utf8'))) typedoc.logger.error(gap)
 process.exitCode = typedoc.logger.hasErrors() ? 1 : 0

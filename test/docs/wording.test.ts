@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { undescribedFields } from '../../release/reference/gaps.ts'
 import { docstringsWithoutSubject, exceededWordLimits, untestedGuarantees } from './wording.ts'
 
 function repositoryWith(files: Record<string, string>): string {
@@ -58,4 +59,20 @@ test.each([
 ])('the title of a test does not count in a comment: %j', (source, problems) => {
   const files = { 'docs/concepts/guarantees.md': '- Durable\n  <!-- a.ts: is synced -->', 'a.ts': source }
   expect(untestedGuarantees(repositoryWith(files))).toHaveLength(problems)
+})
+
+test('a field of the SDK reference without a description is reported, and a type parameter without a default is not', () => {
+  const page = `## \`type Job\`
+
+| Property | Type | Description |
+| ------ | ------ | ------ |
+| \`id\` | \`string\` | The job's id. |
+| \`limit?\` | \`number\` \\| \`null\` | - |
+| \`retry.count\` | \`number\` | - |
+
+| Type Parameter | Default type |
+| ------ | ------ |
+| \`T\` | - |
+`
+  expect(undescribedFields(page)).toEqual(['Job.limit has no description', 'Job.retry.count has no description'])
 })

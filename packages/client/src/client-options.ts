@@ -99,6 +99,7 @@ export const CALL_DEFAULTS: {
 
 /** Node URLs with an optional custom transport. */
 export interface ConnectTarget {
+  /** Base URLs of one or more nodes of the cluster. */
   readonly urls: readonly string[]
   /** Creates the transport for a URL. Defaults to HTTP/2 in Node and `fetch` in browsers. */
   readonly dial?: Dial | undefined

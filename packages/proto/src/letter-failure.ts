@@ -1,9 +1,12 @@
 /** Why a job was parked. Its dead letter has this as JSON in the header {@link FAILURE_HEADER}. */
 export interface LetterFailure {
-  /** The job's topic, and the consumer group that has parked it. */
+  /** The job's topic. */
   readonly topic: string
+  /** The name of the consumer group that has parked the job. */
   readonly group: string
+  /** The job's partition in `topic`, not that of the letter. */
   readonly partition: number
+  /** The job's offset in that partition. */
   readonly offset: number
   /** The id with which the job was appended, if any. */
   readonly id?: string

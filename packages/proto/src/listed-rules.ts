@@ -3,11 +3,17 @@ import type { ScheduledRecord } from './gen/millrace/v1alpha1/log_pb.ts'
 
 /** Each option is present only if the record was scheduled with it. Times are Unix milliseconds. */
 export interface ListedRules {
+  /** No occurrence is due after this time, in milliseconds since 1970. Absent without that limit. */
   readonly until?: number
+  /** The total number of occurrences. Absent without that limit. */
   readonly times?: number
   /** Remaining occurrences of a recurring schedule that is limited by `times`. */
   readonly timesLeft?: number
-  readonly overlap?: { readonly group: string }
+  /** Present if an occurrence is skipped while the previous one is neither finished nor parked. */
+  readonly overlap?: {
+    /** The name of the consumer group that must have finished or parked the previous occurrence. */
+    readonly group: string
+  }
   /** Occurrences of a recurring schedule that the `overlap` option has skipped since the last release. */
   readonly skipped?: number
   /** The time beyond which a scheduled record cannot be postponed, set by the `atLatest` option. */

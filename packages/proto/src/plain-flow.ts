@@ -40,7 +40,9 @@ export interface JobCounts {
 }
 
 export interface PartitionJobs extends JobCounts {
+  /** The name of the topic that stores the jobs. */
   readonly topic: string
+  /** The partition that stores the jobs. */
   readonly partition: number
 }
 
@@ -48,6 +50,7 @@ export interface PartitionJobs extends JobCounts {
 export interface FlowProgress extends JobCounts {
   /** The topic whose jobs count. Undefined if jobs of any topic count. */
   readonly topic: string | undefined
+  /** The name of the consumer group whose jobs count. */
   readonly group: string
   /**
    * How many jobs must end. If the flow waits for all its jobs, this rises as jobs are added. 0 until the flow's last
@@ -56,6 +59,7 @@ export interface FlowProgress extends JobCounts {
   readonly needed: number
   /** Whether the flow's condition waits for all jobs (`jobs`) or for a given number of them (`done`). */
   readonly kind: 'jobs' | 'done'
+  /** Whether a parked job holds up the flow (`wait`), or ends as failed (`count`). */
   readonly onParked: OnParked
   /** Partitions with open jobs. Only `flows.get` lists them, and only until the flow ends. */
   readonly open: readonly PartitionJobs[]
@@ -70,7 +74,9 @@ export interface FlowProgress extends JobCounts {
 export interface Flow {
   /** The topic of the flow's last record. */
   readonly topic: string
+  /** The flow's id, which names it together with `topic`. */
   readonly id: string
+  /** Whether the flow's last record is not scheduled yet, waits, was released or was cancelled. */
   readonly state: FlowState
   /**
    * The progress of each flow condition. Until its last record is scheduled, the flow instead lists each consumer group
@@ -79,6 +85,7 @@ export interface Flow {
   readonly after: readonly FlowProgress[]
   /** When the flow's last record was scheduled, in Unix milliseconds. */
   readonly startTime: number | undefined
+  /** When the flow finished or was cancelled, in Unix milliseconds. Undefined until then. */
   readonly endTime: number | undefined
   /** Inner flows that wait, at most ten for each partition. Only `flows.get` lists them. Absent if there are none. */
   readonly innerFlows?: readonly { readonly topic: string; readonly id: string }[]

@@ -58,10 +58,13 @@ export type RaftObserver = (
 
 /** The result of `raft.metrics()`. */
 export interface RaftMetrics {
+  /** The same as `raft.state`. */
   readonly state: RaftState
   /** The replica's status. Absent before `bootstrap` or `join`. */
   readonly status?: GroupStatus
+  /** The log store's counters. */
   readonly store: ReturnType<LogStore['stats']>
+  /** The node's snapshot counters and running transfers. */
   readonly snapshots: ReturnType<RaftNode['snapshots']>
 }
 
@@ -84,7 +87,9 @@ export async function createRaft(options: RaftOptions): Promise<Raft> {
 
 /** One node of a replicated state machine, created by `createRaft`. */
 export class Raft {
+  /** Id of this node, 1 or more. */
   readonly id: number
+  /** The Raft group's id. */
   readonly group: number
   readonly #options: RaftOptions
   readonly #node: RaftNode
@@ -101,6 +106,9 @@ export class Raft {
     this.#node = node
   }
 
+  /**
+   * The node's role, in which a pre-candidate counts as `candidate`; `idle` without a replica, `shutdown` once stopped.
+   */
   get state(): RaftState {
     if (this.#stopped) return 'shutdown'
     if (this.#handle === undefined) return 'idle'

@@ -70,9 +70,11 @@ export interface StartBrokerOptions {
 export interface Broker {
   /** Base URL, for `connect(broker)` and for `fetch`. */
   readonly url: string
+  /** The address to which the client port is bound, with the actual port number. */
   readonly address: Address
   /** Kafka address as `host:port`: `new Kafka({ brokers: [broker.kafka] })`. '' without the option `kafka`. */
   readonly kafka: string
+  /** Id of the broker's cluster. */
   readonly clusterId: string
   /** The first administrator's token. Set only with `auth.enabled`, and only on the start that created the data. */
   readonly adminToken?: string

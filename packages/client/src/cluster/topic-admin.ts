@@ -63,6 +63,7 @@ export interface TopicConfig {
 
 /** A partition's replicas, leader and range of offsets. */
 export interface PartitionDescription {
+  /** The partition's number, from 0. */
   readonly partition: number
   /** Nodes that hold a replica. */
   readonly nodes: readonly number[]

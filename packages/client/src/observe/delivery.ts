@@ -26,6 +26,7 @@ export type Settlement = 'ack' | 'nack'
 
 /** A record from `topic.observe()`. Settle it with `ack` or `nack`, or the subscription eventually stalls. */
 export class Delivery<T, K = string> {
+  /** The record to process before `ack` or `nack`. */
   readonly record: ReceivedRecord<T, K>
   /** Fires when the subscriber unsubscribes or the client is closed. */
   readonly signal: AbortSignal

@@ -46,7 +46,9 @@ export interface AppendInput<T, K = string> {
 
 /** Where a record was stored. */
 export interface Appended {
+  /** The partition that stores the record, from 0. */
   readonly partition: number
+  /** The record's offset in its partition, from 0. */
   readonly offset: number
   /** Leader's time of the append, milliseconds since 1970; the same for all records of a batch. */
   readonly timestamp: number

@@ -28,6 +28,7 @@ export const CLIENT_HELLO: {
 
 /** A transport to one node. */
 export interface Wire {
+  /** The Connect transport that carries the calls to one node. */
   readonly transport: Transport
   /** Aborts all calls and closes the connection. A later call may reopen it. */
   readonly reset: (reason: Error) => void

@@ -20,6 +20,7 @@ export const REPLACE_NODE_ADVICE =
 
 /** An error of the store with a code. Its message says which file is affected, what is wrong, and what to do. */
 export class LogError extends Error {
+  /** The kind of failure. Match on this instead of the message. */
   readonly code: LogErrorCode
 
   constructor(code: LogErrorCode, message: string, cause?: unknown) {
@@ -36,7 +37,9 @@ export class LogError extends Error {
 
 /** The requested entries are in a hole. Other replicas have them: fetch them there and call `patch`. */
 export class LogDamaged extends LogError {
+  /** Id of the Raft group whose log is damaged. */
   readonly group: number
+  /** The unreadable entries: those after `before`, up to and including `last`. */
   readonly hole: Hole
   /** Whether an operator has abandoned the entries, and the log has fillers in their place instead of a hole. */
   readonly isAbandoned: boolean

@@ -28,11 +28,13 @@ export interface DataFolderOptions {
 
 /** A node's data folder, which this process has locked. Returned by `openDataFolder`. */
 export interface DataFolder {
+  /** The path with which the folder was opened. */
   readonly path: string
   /** Folder of the log store (`openSegmentedLogStore({ dir })`). */
   readonly logDir: string
   /** Folder of the snapshots (`openSnapshotFolder({ dir })`). */
   readonly snapshotsDir: string
+  /** The cluster and the node to which the folder belongs. */
   readonly identity: FolderIdentity
   /**
    * Reassigns the data folder to a new cluster, which starts with its data. Nodes of the old cluster and this node

@@ -9,8 +9,11 @@ import type { LogIndex, ReplicaId } from './ids.ts'
  * sorted.
  */
 export interface Configuration {
+  /** The replicas that vote. In a joint configuration, these are the new voters. */
   readonly voters: readonly ReplicaId[]
+  /** The previous voters while the configuration is joint; otherwise empty. */
   readonly votersOutgoing: readonly ReplicaId[]
+  /** The replicas that receive the log, but do not vote. */
   readonly learners: readonly ReplicaId[]
   /** Voters of the outgoing set that become learners when the joint configuration is left. */
   readonly learnersNext: readonly ReplicaId[]

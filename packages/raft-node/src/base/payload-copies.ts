@@ -4,6 +4,7 @@
  */
 
 export interface PayloadCopies {
+  /** Whether copies are counted. Default false. */
   on: boolean
   /** Bytes that the leader copies from payloads into frames. */
   sealed: number

@@ -10,7 +10,9 @@ import { birthRecord, UNINITIALISED } from './initial-record.ts'
 
 /** Describes a new Raft group to one of its founding nodes. */
 export interface GroupFounding {
+  /** The cluster's id, the same on all founding nodes. */
   readonly clusterId: string
+  /** The Raft group's id, the same on all founding nodes. */
   readonly group: number
   /** Ids of all founding nodes, including this one, in any order. Each gets a voting replica. */
   readonly nodes: readonly number[]
@@ -67,6 +69,7 @@ export function newReplicaOf({
 
 /** Identifies the replica with which a node joins an existing Raft group. */
 export interface GroupJoining {
+  /** Id of the Raft group to join. */
   readonly group: number
   /** The replica id under which the leader will add this node. It must be new to the Raft group. */
   readonly replica: number

@@ -7,7 +7,9 @@ import type { LostRange } from './lost-range.ts'
 
 /** Maps a replica to its node. Raft configurations name replicas, while users name nodes. */
 export interface ReplicaPlace {
+  /** The replica's id in its Raft group. */
   readonly replica: number
+  /** Id of the node on which the replica runs. */
   readonly node: number
   /** The node's peer address (`host:port`). Absent if peers learn it from another source. */
   readonly address?: string
@@ -15,6 +17,7 @@ export interface ReplicaPlace {
 
 /** A configuration with the nodes of its replicas. */
 export interface GroupConfiguration extends Configuration {
+  /** The node on which each replica runs. */
   readonly places: readonly ReplicaPlace[]
   /** The leader answers reads under a lease. Set when the Raft group is created, and never changed. Default false. */
   readonly leaseReads?: boolean
@@ -83,7 +86,9 @@ export interface StateRepair {
 export interface TransferProgress {
   /** The snapshot's log index. */
   readonly index: number
+  /** Bytes of the snapshot's content that the receiver has so far. */
   readonly bytes: number
+  /** Size of the snapshot's content in bytes. */
   readonly bytesTotal: number
 }
 
@@ -99,7 +104,9 @@ export interface GivenUp extends LostRange {
 
 /** A committed entry that a replica cannot apply. The replica continues to vote and store entries. */
 export interface ApplyFailure {
+  /** Log index of the entry that cannot be applied. */
   readonly index: LogIndex
+  /** Why the state machine cannot apply the entry. */
   readonly reason: string
   /** Whether a majority of replicas was consulted, and no running replica can apply the entry. */
   readonly isEverywhere: boolean
@@ -107,15 +114,23 @@ export interface ApplyFailure {
 
 /** One replica's view of its Raft group. */
 export interface GroupStatus {
+  /** The Raft group's id. */
   readonly group: number
+  /** This replica's id in the Raft group, which may differ from its node's id. */
   readonly replica: number
+  /** This replica's role in the current term. */
   readonly role: Role
+  /** This replica's current term. */
   readonly term: number
   /** The leader's node, or 0 if unknown. */
   readonly leaderNode: number
+  /** Index of the last entry that this replica knows to be committed. */
   readonly commit: number
+  /** Index of the last entry that the state machine has applied. */
   readonly applied: number
+  /** Index of the last entry in this replica's log, which may be uncommitted. */
   readonly lastIndex: number
+  /** The Raft group's members, as this replica knows them. */
   readonly configuration: GroupConfiguration
   /** Log index at which the current configuration took effect. */
   readonly configurationIndex: number
@@ -144,6 +159,7 @@ export interface GroupStatus {
   readonly lacksSpace?: true
   /** The entry that blocks apply, if any. */
   readonly applyFailure?: ApplyFailure
+  /** On the leader, the progress of each other replica, whose log matches up to the index `match`. Otherwise empty. */
   readonly followers: readonly {
     readonly node: number
     readonly replica: number
@@ -184,13 +200,17 @@ export interface CommitHold {
 
 /** A running replica of a Raft group, from `RaftNode.open`. */
 export interface GroupHandle {
+  /** The Raft group's id. */
   readonly group: number
+  /** This replica's log, which may end with uncommitted entries. */
   readonly log: GroupLog
   /**
    * Whether this replica accepts proposals: from applying the first entry of its term as leader until it steps down.
    */
   readonly leading: boolean
+  /** The leader's node, or 0 if unknown. */
   readonly leaderNode: number
+  /** This replica's current term. */
   readonly term: number
   /** Returns the replica's current role, log positions and configuration. */
   status(): GroupStatus

@@ -9,12 +9,15 @@ import type { GroupConfiguration } from './group-handle.ts'
 
 /** The values from which each replica derives the same start of a new Raft group's log. */
 export interface GroupBirth {
+  /** Id of the cluster in which the Raft group was created. */
   readonly clusterId: string
+  /** The Raft group's id. */
   readonly group: number
   /** Index of the catalogue entry that created the Raft group; 0 for the catalogue itself. */
   readonly createIndex: number
   /** Timestamp of the catalogue entry that created the Raft group, in milliseconds. */
   readonly createTimestamp: number
+  /** The Raft group's first members. */
   readonly configuration: GroupConfiguration
 }
 

@@ -8,7 +8,9 @@ import { type Frame, FrameKind, framePayload } from '@millrace/record'
 
 /** Entries [first, last] that count as applied although they never were. */
 export interface LostRange {
+  /** Log index of the first abandoned entry. */
   readonly first: LogIndex
+  /** Log index of the last abandoned entry, inclusive. */
   readonly last: LogIndex
   /** Offset of the first record after the abandoned entries. */
   readonly nextOffset: number

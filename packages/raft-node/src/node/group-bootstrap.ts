@@ -41,6 +41,7 @@ export type FoundingRefusal = 'exists' | 'differs' | 'missing'
 
 /** A Raft group could not be bootstrapped. Nothing was changed on this node. */
 export class FoundingError extends MillraceError {
+  /** The cause: the group `exists` already, a node's group `differs`, or the answers of nodes are `missing`. */
   readonly refusal: FoundingRefusal
   /** The node that prevents the bootstrap. Undefined if the reason is missing nodes. */
   readonly node: number | undefined

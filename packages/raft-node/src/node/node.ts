@@ -70,8 +70,9 @@ export interface NodeOptions {
 
 /** Snapshot transfers of all Raft groups on a node, with traffic totals since the node started. */
 export interface SnapshotActivity extends Readonly<SnapshotTraffic> {
-  /** Number of outgoing snapshot transfers in progress (`sending`) and queued (`waiting`). */
+  /** Number of outgoing snapshot transfers in progress. */
   readonly sending: number
+  /** Number of outgoing snapshot transfers that are queued. */
   readonly waiting: number
   /** Progress of the running snapshot transfers. */
   readonly transfers: readonly RunningTransfer[]
@@ -87,6 +88,7 @@ export interface RepairActivity extends Readonly<RepairTraffic> {
 export interface ElectionActivity {
   /** Elections in which this node was a candidate. */
   readonly started: number
+  /** Elections that made a replica on this node the leader. */
   readonly won: number
 }
 

@@ -8,12 +8,24 @@ export const FETCH_CHUNK_BYTES_MAX: number = 1_048_576
 
 /** Requests the entries from `first` on, provided that the peer's log contains the entry `last`. */
 export interface FrameRequest {
+  /** The Raft group's id. */
   readonly group: number
   /** The requesting replica. */
   readonly from: ReplicaId
+  /** The replica that is asked. */
   readonly to: ReplicaId
+  /** Log index of the first requested entry. */
   readonly first: LogIndex
-  readonly last: { readonly index: LogIndex; readonly term: Term; readonly chain: number }
+  /** The last requested entry. Unless the peer has committed it, its term and chain must match there. */
+  readonly last: {
+    /** The entry's log index. */
+    readonly index: LogIndex
+    /** The entry's term, or 0 to request only committed entries. */
+    readonly term: Term
+    /** The entry's chain checksum, or 0 if `term` is 0. */
+    readonly chain: number
+  }
+  /** Maximum frame bytes in the response, which the peer caps at 1 MiB. A single larger frame is still sent. */
   readonly bytesMax: number
 }
 
@@ -32,6 +44,7 @@ export function committedUpTo(index: LogIndex): FrameRequest['last'] {
  */
 export type FrameAnswer =
   | {
+      /** Marks a response that has frames. */
       readonly status: 'frames'
       /** At least one frame, in log order. Headers are verified; payloads are verified before they are stored. */
       readonly frames: readonly Frame[]

@@ -7,13 +7,17 @@ import type { ReplicaId, Term } from '@millrace/raft-core'
 
 /** The first message of a snapshot transfer, which names the snapshot, its sender and its receiver. */
 export interface SnapshotOffer {
+  /** The Raft group's id. */
   readonly group: number
+  /** The sending replica. */
   readonly from: ReplicaId
+  /** The receiving replica. */
   readonly to: ReplicaId
   /** The term in which `from` leads. */
   readonly term: Term
   /** Identifies the snapshot's content, so that a transfer can resume an interrupted one with the same id. */
   readonly snapshotId: string
+  /** The snapshot's log position, size and checksum. */
   readonly info: SnapshotInfo
   /**
    * Set if the receiver requested the sender's state, which replaces its own state but not its log. The sender need not

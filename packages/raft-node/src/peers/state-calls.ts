@@ -6,9 +6,11 @@ import type { LogIndex, ReplicaId } from '@millrace/raft-core'
 
 /** A replica's request for the state of another replica. */
 export interface StateRequest {
+  /** The Raft group's id. */
   readonly group: number
   /** The requesting replica. */
   readonly from: ReplicaId
+  /** The replica that is asked for its state. */
   readonly to: ReplicaId
   /** The minimum index that the requested state must cover. */
   readonly least: LogIndex

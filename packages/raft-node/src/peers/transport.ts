@@ -19,7 +19,9 @@ import type { StateAnswer, StateRequest } from './state-calls.ts'
 
 /** A Raft message with its group id. `append` messages carry encoded frames as payloads. */
 export interface GroupMessage {
+  /** Id of the Raft group to which the message belongs. */
   readonly group: number
+  /** The Raft message, whose entries are frames. */
   readonly message: Message<Frame>
   /**
    * Set on a rejecting `appendResponse` if the append was refused unread, because the follower is out of inbound credit
@@ -55,6 +57,7 @@ export interface Greeting {
  * nodes. It belongs to no group, so it proves nothing to the Raft core; see quiet-peers.ts.
  */
 export interface QuietBeat {
+  /** True in a response, and false in the heartbeat that it answers. */
   readonly answer: boolean
   /** A positive random id of the sending process. Quiescence agreed with another session is void. */
   readonly session: number

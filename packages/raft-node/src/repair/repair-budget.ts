@@ -12,13 +12,15 @@ const REPAIR_BYTES_PER_SECOND_MAX = 67_108_864
 
 /** Repair totals since the node started. */
 export interface RepairTraffic {
-  /** Number of repaired entries, and their bytes. */
+  /** Number of repaired entries. */
   framesRepaired: number
+  /** Bytes of the frames that were repaired from peers. */
   bytesRepaired: number
   /** Entries sent to other nodes for their repairs. */
   framesServed: number
-  /** Number of state machine states restored from peers, and the bytes received, including unused transfers. */
+  /** Number of state machine states restored from peers. */
   statesFetched: number
+  /** Bytes of state that were received from peers, including unused transfers. */
   stateBytesFetched: number
   /** Number of state machine states sent to peers. */
   statesServed: number

@@ -26,10 +26,13 @@ export interface Transfer {
 export interface SnapshotTraffic {
   /** Snapshot bytes sent, including retransmissions. */
   bytesSent: number
+  /** Snapshot bytes received, including states that were fetched for a repair. */
   bytesReceived: number
   /** Number of snapshots sent completely. */
   sent: number
+  /** Number of received snapshots that were installed. */
   installed: number
+  /** Number of snapshots that this node has written of its own state machines. */
   taken: number
 }
 
@@ -41,7 +44,9 @@ export interface SnapshotSendsOptions {
 
 /** An outgoing snapshot transfer in progress. */
 export interface RunningTransfer extends TransferProgress {
+  /** Id of the receiving node. */
   readonly toNode: number
+  /** Id of the Raft group whose snapshot is sent. */
   readonly group: number
 }
 

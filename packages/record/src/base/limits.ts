@@ -9,12 +9,17 @@ export const LIMITS = {
    * Maximum size of a record set (one frame's payload), and of its uncompressed value block. Fits the largest record.
    */
   recordSetBytesMax: 2_097_152,
+  /** Maximum records in one record set. */
   recordsPerSetMax: 65_536,
+  /** Maximum size of a record's key. */
   keyBytesMax: 65_536,
   /** Maximum keys in one `Latest` call. */
   keysPerLookUpMax: 128,
+  /** Maximum headers of one record. */
   headersPerRecordMax: 64,
+  /** Maximum length of a header's name, in UTF-8 bytes. */
   headerNameBytesMax: 256,
+  /** Maximum length of a content type, in UTF-8 bytes. */
   contentTypeBytesMax: 128,
   /** Maximum length of a record id, in UTF-8 bytes. */
   recordIdBytesMax: 256,
@@ -24,11 +29,13 @@ export const LIMITS = {
   scheduleMsMax: 315_576_000_000,
   /** The shortest interval of a recurring schedule. */
   everyMsMin: 1_000,
+  /** Maximum length of a topic's name, whose characters are ASCII. */
   topicNameBytesMax: 249,
   /** Maximum length of a consumer group's name. */
   groupNameBytesMax: 249,
   /** Maximum length of the note in a handler's progress report. */
   noteCharactersMax: 200,
+  /** Maximum partitions of one topic. */
   partitionsPerTopicMax: 1_024,
   /** Maximum length of a stream name, in UTF-8 bytes. */
   streamNameBytesMax: 512,

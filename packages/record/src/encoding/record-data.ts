@@ -9,7 +9,9 @@ import { validateTopicName } from '../base/topic-name.ts'
 
 /** A record header: a name of up to `headerNameBytesMax` bytes, and any bytes as value. Names may repeat. */
 export interface RecordHeader {
+  /** The header's name, of at most 256 bytes of UTF-8. */
   readonly name: string
+  /** The header's bytes. A null value is read as empty, with `isNull` set. */
   readonly value: Uint8Array
   /** Whether the header's value is null, which only Kafka clients distinguish from empty. */
   readonly isNull?: true

@@ -3,6 +3,7 @@ import { isIP, isIPv4 } from 'node:net'
 
 /** A host and a TCP port. */
 export interface Address {
+  /** A host name or an IP address. An IPv6 address has no brackets. */
   readonly host: string
   /** Port 0 selects any free port. */
   readonly port: number

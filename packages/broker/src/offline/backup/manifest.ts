@@ -18,29 +18,60 @@ const FORMAT = 1
 
 /** The copy of one Raft group in a backup: a partition, or the catalogue. */
 export interface BackupGroup {
+  /** The Raft group's id, which names its files; 0 for the catalogue. */
   readonly group: number
   /** Topic name; empty for the catalogue. */
   readonly topic: string
+  /** The partition's number in its topic; 0 for the catalogue. */
   readonly partition: number
   /** Base of the backed-up log; the frames begin after it. The Raft configuration is in base64. */
   readonly base: LogPosition & { readonly configuration: string; readonly configurationIndex: number }
   /** Position of the last frame in the backup. */
   readonly point: LogPosition
   /** The Raft configuration as of the last frame, in base64. */
-  readonly configuration: { readonly index: number; readonly bytes: string }
-  readonly frames: { readonly bytes: number; readonly sha256: string; readonly count: number; readonly records: number }
-  readonly state: { readonly bytes: number; readonly sha256: string; readonly entries: number; readonly hash: number }
+  readonly configuration: {
+    /** Log index at which the configuration took effect. */
+    readonly index: number
+    /** The encoded configuration, in base64. */
+    readonly bytes: string
+  }
+  /** The file `groups/<group>.frames`, with the log after `base`. */
+  readonly frames: {
+    /** The file's size in bytes. */
+    readonly bytes: number
+    /** The file's SHA-256, in hexadecimal. */
+    readonly sha256: string
+    /** Number of frames, one for each log entry. */
+    readonly count: number
+    /** Number of records in the frames. */
+    readonly records: number
+  }
+  /** The file `groups/<group>.state`, with the state at `point`. */
+  readonly state: {
+    /** The file's size in bytes. */
+    readonly bytes: number
+    /** The file's SHA-256, in hexadecimal. */
+    readonly sha256: string
+    /** Number of the state's key-value entries. */
+    readonly entries: number
+    /** A checksum of the state, which is equal on all replicas at `point`. */
+    readonly hash: number
+  }
   /** The kept files of a compacted partition, which cover the offsets [start, end). */
   readonly kept?: Readonly<Record<'bytes' | 'records' | 'start' | 'end', number>> & { readonly sha256: string }
 }
 
 /** A backup's table of contents, with the sizes and checksums of its files. */
 export interface BackupManifest {
+  /** The version of the backup's format. */
   readonly format: typeof FORMAT
+  /** The version of Millrace on the node that answered last. */
   readonly version: string
+  /** Id of the cluster that was backed up. */
   readonly clusterId: string
   /** Start time in ISO 8601. The backup contains everything acknowledged before it. */
   readonly startedAt: string
+  /** End time in ISO 8601. */
   readonly finishedAt: string
   /**
    * The moment that the backup shows, in ISO 8601: it contains everything acknowledged before. Absent below feature level

@@ -41,7 +41,9 @@ export interface RestoreOptions extends VerifyBackupOptions {
 
 /** The result of `restoreBackup`. */
 export interface Restored extends Expiry {
+  /** Id of the new cluster, with which its other nodes must be restored. */
   readonly clusterId: string
+  /** The manifest of the backup that was restored. */
   readonly manifest: BackupManifest
   /** Raft groups with a replica on this node. */
   readonly groups: readonly BackupGroup[]

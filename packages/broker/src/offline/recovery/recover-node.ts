@@ -43,7 +43,9 @@ export interface RecoverOptions {
 
 /** The result of a recovery. `mismatches`, `lostForks` and `unreconciled` are empty in a dry run. */
 export interface Recovery extends Survivor, Findings {
+  /** Id of the surviving node. */
   readonly nodeId: number
+  /** Id of the cluster to which the node belonged before the recovery. */
   readonly oldClusterId: string
   /** Id of the new cluster; undefined if nothing was changed. */
   readonly clusterId: string | undefined

@@ -51,9 +51,11 @@ interface Refused {
 
 /** The state of one Raft group on the surviving node. */
 export type SurvivingGroup = {
+  /** The Raft group's id; 0 for the catalogue. */
   readonly group: number
   /** Topic name; empty for the catalogue. */
   readonly topic: string
+  /** The partition's number in its topic; 0 for the catalogue. */
   readonly partition: number
 } & (
   | SurvivingLog
@@ -65,6 +67,7 @@ export type SurvivingGroup = {
 )
 
 export interface Survivor {
+  /** What the survivor has of each Raft group, starting with the catalogue. */
   readonly groups: readonly SurvivingGroup[]
   /** Nodes of the cluster other than this one. */
   readonly otherNodes: readonly number[]

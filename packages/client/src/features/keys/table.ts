@@ -29,11 +29,13 @@ export interface TableOptions<T = unknown, K = string> {
 
 /** A change that one record made to the key-value map of `topic.table()`. */
 export interface TableChange<T, K = string> {
+  /** The key that was set or deleted. */
   readonly key: K
   /** The new value, or undefined if the key was deleted. */
   readonly value: Exclude<T, null> | undefined
   /** The previous value, or undefined if the key is new. */
   readonly previous: Exclude<T, null> | undefined
+  /** The record that caused the change; a tombstone if the key was deleted. */
   readonly record: ReceivedRecord<T, K>
 }
 

@@ -11,6 +11,7 @@ import { checkLimit, type PartitionShare, type RecordPlacement, setBytes } from 
 
 /** Where a record of `appendAll` was stored. */
 export interface AppendedTo extends Appended {
+  /** The name of the topic that stores the record. */
   readonly topic: string
 }
 

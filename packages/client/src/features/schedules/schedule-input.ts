@@ -26,6 +26,7 @@ export interface ScheduleInput<T, K = string>
 
 /** The result of `topic.schedule()`. */
 export interface Scheduled {
+  /** The given or generated id, with which the record can be replaced or cancelled. */
   readonly id: string
   /**
    * When the record is first due, in milliseconds since 1970. `Infinity` if `until` or `times` has ended the schedule.

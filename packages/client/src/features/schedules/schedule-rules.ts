@@ -15,7 +15,12 @@ export interface ScheduleRules {
    * With `cron` or `everyMs`: skips an occurrence if this consumer group has not yet finished or parked the previous
    * one.
    */
-  readonly overlap?: { readonly group: string } | undefined
+  readonly overlap?:
+    | {
+        /** The name of a consumer group of this topic. */
+        readonly group: string
+      }
+    | undefined
   /**
    * With `delayMs` or `at`: the maximum total delay in milliseconds, counted from the first call. Later calls that
    * replace the record cannot postpone it further.

@@ -23,7 +23,9 @@ import type { TopicProducer } from '../../producer/topic-producer.ts'
 
 /** A scheduled record or recurring schedule, as listed by `topic.schedules.list()`. */
 export interface ScheduledRecord<K = string> extends ListedRules {
+  /** The id under which the record was scheduled. */
   readonly id: string
+  /** The record's key, or null if it has none. */
   readonly key: K | null
   /**
    * When the record is next due, in milliseconds since 1970. Undefined while that is being computed, and `Infinity`
@@ -32,7 +34,9 @@ export interface ScheduledRecord<K = string> extends ListedRules {
   readonly due: number | undefined
   /** The cron expression. Like `timeZone` and `everyMs`, present only for recurring schedules. */
   readonly cron?: string
+  /** The time zone of `cron`, by default `UTC`. Present only with `cron`. */
   readonly timeZone?: string
+  /** The interval between occurrences. Present only if the record was scheduled with it. */
   readonly everyMs?: number
 }
 

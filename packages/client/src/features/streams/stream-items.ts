@@ -12,6 +12,7 @@ import { joined } from './stream-values.ts'
 
 /** An item read from a stream: one JSON message, a chunk of text or bytes, or one value of another codec. */
 export interface StreamItem<T> {
+  /** The item's decoded data: a JSON message, a chunk of text or bytes, or one value of another codec. */
   readonly value: T
   /** The position after this item: `read({ from: offset })` resumes with the next item. Offsets sort as strings. */
   readonly offset: string

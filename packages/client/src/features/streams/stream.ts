@@ -66,7 +66,9 @@ export interface StreamContext {
  * UNKNOWN_TOPIC, or with UNSUPPORTED if the topic lacks `keys` or a node is too old.
  */
 export class Stream<T> {
+  /** The name of the topic that stores the stream. */
   readonly topic: string
+  /** The stream's name, which is unique within its topic. */
   readonly name: string
   readonly #context: StreamContext
   readonly #name: StreamName

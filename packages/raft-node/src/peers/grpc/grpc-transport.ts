@@ -45,7 +45,12 @@ export interface GrpcTransportOptions {
   /** A positive safe integer that identifies this run of the process. Default: random. */
   readonly incarnation?: number
   /** The address to listen on. Default: 127.0.0.1 and any free port. */
-  readonly listen?: { readonly host?: string; readonly port?: number }
+  readonly listen?: {
+    /** The host name or IP address. Default 127.0.0.1. */
+    readonly host?: string
+    /** The port. Default 0, which selects any free port. */
+    readonly port?: number
+  }
   /** The URL at which this node serves clients. Peers get it from `callers`. Default: none. */
   readonly clientUrl?: string | undefined
   /** Address (`host:port`) of every other node. Add more with {@link GrpcTransport.addPeer}. */

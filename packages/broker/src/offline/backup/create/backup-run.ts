@@ -13,7 +13,9 @@ import { type ClusterAddresses, clusterAddresses, recordBackup } from './group-s
 export interface BackupProgress {
   /** Number of Raft groups copied so far. The total is known once the catalogue is copied. */
   readonly groups: number
+  /** Number of Raft groups to copy, including the catalogue. */
   readonly groupsTotal: number
+  /** Bytes received so far. The number falls when a failed copy is discarded. */
   readonly bytes: number
   /** A failure that does not end the backup, such as that of an attempt to take its cut. */
   readonly warning?: string

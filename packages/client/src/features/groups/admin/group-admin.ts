@@ -48,25 +48,37 @@ import {
 } from './open-records.ts'
 import { type WaitOptions, waitForJob } from './wait-for-job.ts'
 
+/** The numeric settings, with defaults filled in. Mapping over `keyof` keeps their docstrings. */
+type StoredSettings = { readonly [Name in keyof Omit<GroupSettings, 'deadLetters'>]-?: number }
+
 /** A consumer group and its settings. */
-export interface ConsumerGroup extends Readonly<Record<Exclude<keyof GroupSettings, 'deadLetters'>, number>> {
+export interface ConsumerGroup extends StoredSettings {
+  /** The name of the topic that the group consumes. */
   readonly topic: string
+  /** The group's name, which is unique within its topic. */
   readonly group: string
   /** Which records are handled sequentially: those of one key, those of one partition, or none. */
   readonly order: 'key' | 'none' | 'partition'
   /** Whether hand-outs are paused. */
   readonly paused: boolean
   /** Absent if the group sends no dead letters. */
-  readonly deadLetters?: { readonly topic: string; readonly drop: boolean }
+  readonly deadLetters?: {
+    /** The name of the topic that receives the letters. */
+    readonly topic: string
+    /** Whether a parked record is dropped when its letter is sent. */
+    readonly drop: boolean
+  }
 }
 
 /** A consumer group's progress in one partition. */
 export interface GroupPartition {
+  /** The partition's number, from 0. */
   readonly partition: number
   /** Node id of the leader. 0 if no leader responded, in which case the other fields are unknown. */
   readonly leaderNode: number
   /** Why all replicas of the partition have halted. Absent while any replica can make progress. */
   readonly haltReason?: string
+  /** The offset after the partition's last committed record. */
   readonly highWatermark: number
   /** Every record below this offset is done, awaits redelivery, or is parked. */
   readonly cursor: number
@@ -76,9 +88,11 @@ export interface GroupPartition {
   readonly oldestTime: number | undefined
   /** When the oldest unsettled record that is not parked was appended, in milliseconds since 1970. */
   readonly oldestOpenTime: number | undefined
+  /** Number of records that workers hold. */
   readonly handedOut: number
   /** Number of failed records that await redelivery. */
   readonly waiting: number
+  /** Number of records that are parked until they are retried or dropped. */
   readonly parked: number
   /** Number of records that retention removed before they were done. */
   readonly removed: number
@@ -99,6 +113,7 @@ export interface GroupPartition {
   readonly lettersWaiting: number
   /** Why some of them cannot be sent. Absent while nothing hinders them. */
   readonly lettersReason?: string
+  /** The workers that are connected to this partition, or still hold its records. */
   readonly members: readonly GroupMember[]
   /** The oldest records that failed. */
   readonly failed: readonly FailedRecord[]
@@ -108,10 +123,12 @@ export interface GroupPartition {
   readonly handedOutRecords: readonly OpenRecord[]
   /** The oldest records that await redelivery. */
   readonly waitingRecords: readonly OpenRecord[]
+  /** The oldest parked records. `parked` counts all of them. */
   readonly parkedRecords: readonly OpenRecord[]
 }
 
 export interface GroupDescription extends ConsumerGroup {
+  /** The group's progress in each partition, in the order of their numbers. */
   readonly partitions: readonly GroupPartition[]
   /**
    * Kafka consumers of the topic, including those without a partition. Each also appears in `members` of its

@@ -11,16 +11,22 @@ import type { CallOptions } from '../../../cluster/topic-admin.ts'
 
 /** A member of a consumer group. Times are milliseconds since 1970. */
 export interface GroupMember {
+  /** The worker's id, which is the same in all partitions. */
   readonly member: number
+  /** Number of records that the worker holds in this partition. */
   readonly handedOut: number
+  /** Whether the worker is connected. A disconnected one is listed while it still holds records. */
   readonly connected: boolean
   /**
    * The member's own name, by default its host name and process id. Like `address` and `identity`, empty if the leader
    * does not know it.
    */
   readonly name: string
+  /** The network address from which the worker has connected. */
   readonly address: string
+  /** The identity with which the worker has authenticated. */
   readonly identity: string
+  /** When the worker joined this partition, in milliseconds since 1970. Undefined if the leader does not know. */
   readonly joinedTime: number | undefined
   /** When the member received the record that it has held longest. */
   readonly heldSince: number | undefined
@@ -35,12 +41,15 @@ export interface GroupMember {
 
 /** A record whose handler has failed. */
 export interface FailedRecord {
+  /** The record's offset in its partition. */
   readonly offset: number
+  /** Number of failed attempts. Lost workers count in `deaths` instead. */
   readonly attempts: number
   /** How many times a member was lost while handling this record. */
   readonly deaths: number
   /** Time of the next attempt, in milliseconds since 1970. Undefined if the record is parked. */
   readonly dueTime: number | undefined
+  /** The last failure's reason, of at most 200 characters. Empty if there is none. */
   readonly error: string
 }
 
@@ -70,6 +79,7 @@ export interface ListedKey {
 
 /** A record that a consumer group has handed out at least once and has not finished. */
 export interface OpenRecord extends FailedRecord, ListedKey {
+  /** The partition that stores the record. */
   readonly partition: number
   /** `handedOut`: held by a member. `waiting`: awaits redelivery. `parked`: stays until it is retried or dropped. */
   readonly state: 'handedOut' | 'waiting' | 'parked'

@@ -53,6 +53,7 @@ export interface RecordHolder {
 
 /** A record handed out by a consumer group. Settle it with `ack`, `nack`, `park`, `release` or `pauseKey`. */
 export class GroupDelivery<T, K = string> implements Processable<T, K> {
+  /** The job's record, as the topic stores it. */
   readonly record: ReceivedRecord<T, K>
   /** The number of this attempt, starting at 1. It also counts lost workers, unlike `attemptsMax`; see `isLastAttempt`. */
   readonly attempt: number

@@ -19,6 +19,7 @@ export interface PeerSecurity {
   readonly files: object
   /** The `Credentials`, including this node's certificate, with which it dials other nodes. */
   readonly credentials: object
+  /** Whether this node still accepts plaintext, and whether it dials with TLS. */
   readonly mode: PeerTlsMode
 }
 
