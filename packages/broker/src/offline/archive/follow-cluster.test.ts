@@ -3,13 +3,14 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { durableCluster } from '../../testing/durable-cluster.ts'
 import { JobNode } from '../../testing/job-node.ts'
 import { MemoryStore } from '../../testing/memory-store.ts'
 import { purgeKey } from '../../testing/purge-key.ts'
 import { freshFolders, startAll } from '../../testing/restored-cluster.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
+import { Cutter } from '../backup/create/cutter.ts'
 import type { BackupManifest } from '../backup/manifest.ts'
 import { restoreBackup } from '../backup/restore-backup.ts'
 import { verifyBackup } from '../backup/verify-backup.ts'
@@ -192,4 +193,17 @@ test('a series that loses its first object is replaced', LONG, async () => {
   await archiver.stop()
   expect(lines).toContainEqual(expect.stringMatching(/^the archive has a gap at .*\/00000000; beginning a new series$/))
   expect(recordsOf((await fetch()).manifest, 'paid')).toEqual([1])
+})
+
+test('only a busy partition is followed closely between cuts, and a later cut has its records', LONG, async () => {
+  const { node, follow, nextCut, fetch } = await original()
+  const followed = vi.spyOn(Cutter.prototype, 'follow')
+  onTestFinished(() => followed.mockRestore())
+  for (let i = 0; i < 3; i++) await node.call('POST', '/orders/records', 'x'.repeat(500_000))
+  const archiver = follow({ everyMs: 5_000 })
+  await expect.poll(() => followed.mock.calls.find(([only]) => only)?.[0]?.size, WAIT).toBe(1)
+  await node.call('POST', '/orders/records', 'later')
+  await nextCut()
+  await archiver.stop()
+  expect(recordsOf((await fetch()).manifest, 'orders')).toEqual([4])
 })

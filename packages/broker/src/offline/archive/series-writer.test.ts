@@ -28,11 +28,11 @@ test('a cut is sent only after the objects before it', async () => {
   expect([[...store.objects.keys()], writer.confirmed]).toEqual([['s/00000000', 's/00000001-19700101T000000.000Z'], 2])
 })
 
-test('adding waits while three objects are unsent', async () => {
+test('adding waits while two objects are unsent', async () => {
   const { store, writer } = open()
   const slow = Promise.withResolvers<void>()
   store.before = () => slow.promise
-  for (let object = 0; object < 3; object++) await writer.add(WHOLE_OBJECT)
+  for (let object = 0; object < 2; object++) await writer.add(WHOLE_OBJECT)
   const added = vi.fn()
   const adding = writer.add(WHOLE_OBJECT).then(added)
   for (let turn = 0; turn < 10; turn++) await nextTurn()
@@ -70,10 +70,10 @@ test('adding fails instead of waiting for a store that is down, until that answe
     vi.setSystemTime(Date.now() + 30_000)
     throw new BackupError('STORE_UNAVAILABLE', 'no answer')
   }
-  for (let object = 0; object < 3; object++) await writer.add(WHOLE_OBJECT)
+  for (let object = 0; object < 2; object++) await writer.add(WHOLE_OBJECT)
   await expect(writer.add(WHOLE_OBJECT)).rejects.toMatchObject({ code: 'THROTTLED' })
   store.before = () => undefined
   await writer.ready()
   await writer.storeCut(CUT)
-  expect(store.objects.size).toBe(4)
+  expect(store.objects.size).toBe(3)
 })

@@ -13,7 +13,7 @@ import { objectName } from './series-list.ts'
 
 const OBJECT_BYTES = 16 * 1_048_576
 /** Adding waits at this many uploads, so a slow store slows the fetching, and lets its leases expire. */
-const UPLOADS_MAX = 3
+const UPLOADS_MAX = 2
 const RETRY_MS = 5_000
 /** After this time of failed uploads, the calls to the nodes end. A node streams only four Raft groups at a time. */
 const OUTAGE_MS = 20_000

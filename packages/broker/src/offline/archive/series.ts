@@ -18,6 +18,9 @@ import { SeriesWriter } from './series-writer.ts'
 export const HEARTBEAT_MS = 300_000
 const HOUR_MS = 3_600_000
 const RETRY_MS_MAX = 60_000
+/** Between two cuts, all Raft groups are followed at the first interval, and busy ones at the second. */
+const LEASES_MS = 2 * FOLLOW_MS
+const BUSY_FOLLOW_MS = 250
 /** Fewer later bytes than these never justify a new copy. */
 const LATER_BYTES_MIN = 2 ** 30
 /** Copies that fail again and again take a tenth of the time at most, since the store keeps their bytes too. */
@@ -152,7 +155,7 @@ export class Series {
       if (!('error' in outcome)) {
         failures = 0
         await this.#store(outcome)
-        await this.#wait(cutter, copiedMs + this.#options.everyMs)
+        await this.#wait(cutter, copiedMs + this.#options.everyMs, run.copies.takeBusy())
       } else if (outcome.kind === 'busy') {
         await run.pause(retryPauseMs(outcome, failures, RETRY_MS_MAX))
       } else {
@@ -167,11 +170,17 @@ export class Series {
     }
   }
 
-  /** Keeps the leases during a long wait. */
-  async #wait(cutter: Cutter, endMs: number): Promise<void> {
-    while (endMs - performance.now() > 2 * FOLLOW_MS) {
-      await this.#run.pause(2 * FOLLOW_MS)
-      await cutter.follow()
+  /**
+   * Keeps the leases during a long wait. Busy partitions are followed closely, so that the next cut finds little to fetch:
+   * it is stored sooner, and the nodes are spared a burst of reads.
+   */
+  async #wait(cutter: Cutter, endMs: number, busy: ReadonlySet<number> = new Set()): Promise<void> {
+    const pauseMs = busy.size > 0 ? BUSY_FOLLOW_MS : LEASES_MS
+    for (let leasesMs = performance.now() + LEASES_MS; endMs - performance.now() > pauseMs; ) {
+      await this.#run.pause(pauseMs)
+      const isDue = busy.size === 0 || performance.now() >= leasesMs
+      if (isDue) leasesMs = performance.now() + LEASES_MS
+      await cutter.follow(isDue ? undefined : busy)
     }
     await this.#run.pause(Math.max(0, endMs - performance.now()))
   }

@@ -72,14 +72,17 @@ export class Cutter {
     return setback
   }
 
-  /** Fetches the frames that the copies lack. A failure shows again when the copy is completed. */
-  async follow(): Promise<void> {
+  /**
+   * Fetches the frames that the copies lack. A failure shows again when the copy is completed.
+   * @param only default: all Raft groups
+   */
+  async follow(only?: ReadonlySet<number>): Promise<void> {
     const { copies, nodes, cataloguePlan } = this.#run
     // Waiting for a silent node once for each of its partitions would let the leases on other nodes expire.
     const failed = new Set<string>()
     for (const plan of [cataloguePlan, ...this.#plans]) {
       const urls = plan.urls.filter(url => !failed.has(url))
-      if (copies.get(plan.group) === undefined || urls.length === 0) continue
+      if (copies.get(plan.group) === undefined || urls.length === 0 || only?.has(plan.group) === false) continue
       const failure = await copies.extend({ ...plan, urls })
       if (failure === undefined) continue
       for (const url of urls) if (nodes.silent.has(url)) failed.add(url)

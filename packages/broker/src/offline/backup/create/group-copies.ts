@@ -35,6 +35,7 @@ interface Followed<C> {
 const LEASE_IDS = 2 ** 32
 /** A copy that is further behind gets no lease, because a lease delays the purge of erased records. */
 const BEHIND_MS_MAX = 600_000
+const BUSY_BYTES = 1_048_576
 
 export class GroupCopies<C extends Copy> {
   /** The bytes that were received, without those of failed copies. */
@@ -43,6 +44,8 @@ export class GroupCopies<C extends Copy> {
   version = ''
   readonly #options: GroupCopiesOptions<C>
   readonly #copies = new Map<number, Followed<C>>()
+  /** By Raft group, the bytes that were received since {@link takeBusy}. */
+  readonly #received = new Map<number, number>()
   #lease = 0
 
   constructor(options: GroupCopiesOptions<C>) {
@@ -118,6 +121,13 @@ export class GroupCopies<C extends Copy> {
     return failure instanceof NoNodeHelped ? failure : undefined
   }
 
+  /** The Raft groups that have sent many bytes since the last call. */
+  takeBusy(): ReadonlySet<number> {
+    const busy = [...this.#received].flatMap(([group, bytes]) => (bytes >= BUSY_BYTES ? group : []))
+    this.#received.clear()
+    return new Set(busy)
+  }
+
   /** Makes the Raft group count as not copied. */
   forget(group: number): void {
     this.#copies.delete(group)
@@ -141,6 +151,7 @@ export class GroupCopies<C extends Copy> {
     const onBytes = (bytes: number): void => {
       received += bytes
       this.bytes += bytes
+      this.#received.set(group, (this.#received.get(group) ?? 0) + bytes)
       onProgress()
     }
     const isBehind = performance.now() - (this.#copies.get(group)?.currentMs ?? performance.now()) > BEHIND_MS_MAX
