@@ -638,6 +638,9 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.3
+      ai:
+        specifier: 'catalog:'
+        version: 7.1.5(zod@4.6.7)
       fast-check:
         specifier: 'catalog:'
         version: 5.0.1
@@ -927,6 +930,9 @@ importers:
 
   test:
     devDependencies:
+      '@ai-sdk/react':
+        specifier: 'catalog:'
+        version: 4.0.192(react@19.3.1)(zod@4.6.7)
       '@biomejs/biome':
         specifier: 'catalog:'
         version: 2.6.12
@@ -1029,6 +1035,9 @@ importers:
       playwright-core:
         specifier: 'catalog:'
         version: 1.66.1
+      react:
+        specifier: 'catalog:'
+        version: 19.3.1
       rolldown:
         specifier: 'catalog:'
         version: 1.6.0

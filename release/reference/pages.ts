@@ -79,6 +79,13 @@ export const PAGES: readonly Page[] = [
     first: ['startBroker', 'StartBrokerOptions', 'Broker'],
   },
   { name: 'web', title: 'Browsers', entry: 'millrace/web', guide: 'concepts/browser.md', first: [] },
+  {
+    name: 'ai',
+    title: 'Resumable chats',
+    entry: 'millrace/ai',
+    guide: 'concepts/chat.md',
+    first: ['createChats', 'Chats', 'OwnerChats'],
+  },
   { name: 'opentelemetry', title: 'Traces', entry: 'millrace/opentelemetry', guide: 'concepts/traces.md', first: [] },
   {
     name: 'v8',

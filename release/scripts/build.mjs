@@ -10,8 +10,8 @@ import { bundle, bundleCommand, chunkName, ROOT, writeLicences } from './bundle.
 
 const FOLDER = process.argv[2] ?? ROOT
 const DIST = join(FOLDER, 'dist')
-/** Unbundled packages: rxjs must be shared with the application, and lmdb and pino load files next to their code. */
-const EXTERNAL = ['rxjs', 'lmdb', 'pino']
+/** Unbundled packages: rxjs and the AI SDK are the application's, and lmdb and pino load files next to their code. */
+const EXTERNAL = ['rxjs', 'ai', 'lmdb', 'pino']
 const TRACES = '@opentelemetry/api'
 /**
  * Tracing uses the application's OpenTelemetry API. The metrics library always needs that API, so its copy is bundled.
@@ -60,6 +60,8 @@ async function buildLibraries() {
     files.push(
       ...(await bundle({ ...common, input: entries(FOR_NODE), platform: 'node' }, output)),
       ...(await bundle({ ...common, input: entries(['web']), platform: 'browser' }, output)),
+      // A bundle of its own shares no chunk with `web`, which therefore stays one file.
+      ...(await bundle({ ...common, input: entries(['ai']), platform: 'browser' }, output)),
     )
     for (const major of new Set(Object.values(NODE_MAJOR_MIN)))
       writeFileSync(join(DIST, `node-${major}.${extension}`), guard(major))
@@ -81,9 +83,9 @@ async function buildTypes() {
   const logger = join(ROOT, 'release/scripts/logger.ts')
   const files = await bundle(
     {
-      input: entries([...FOR_NODE, 'web']),
+      input: entries([...FOR_NODE, 'web', 'ai']),
       platform: 'node',
-      external: ['rxjs', TRACES],
+      external: ['rxjs', 'ai', TRACES],
       plugins: [
         // Replace pino's types, which depend on Node's.
         {

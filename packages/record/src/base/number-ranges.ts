@@ -41,6 +41,8 @@ export type NumberName =
   | 'weight'
   | 'percent'
   | 'stopGraceMs'
+  | 'silenceMs'
+  | 'requestBytesMax'
   | 'handlerTimeoutMs'
   | 'member'
   | 'pageMax'
@@ -102,6 +104,8 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   percent: { min: 0, max: 100, fractions: true },
   stopGraceMs: { min: 0, max: Number.POSITIVE_INFINITY, fractions: true },
   handlerTimeoutMs: ABOVE_ZERO,
+  silenceMs: ABOVE_ZERO,
+  requestBytesMax: ABOVE_ZERO,
   member: { min: 0, max: EXACT_MAX },
   pageMax: { min: 0, max: 1_000 },
   releaseMax: { min: 1, max: UINT32_MAX },

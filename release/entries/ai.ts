@@ -1,0 +1,2 @@
+/** `millrace/ai`: resumable chats for the AI SDK. */
+export * from '@millrace/client/ai'
