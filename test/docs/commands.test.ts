@@ -1,10 +1,9 @@
 /**
- * Runs the shell blocks of docs/start.md, docs/concepts, docs/operate and docs/reference against nodes on loopback.
+ * Runs the shell blocks of docs/testing.md, docs/concepts, docs/operate and docs/reference against nodes on loopback.
  * Each command runs here or is listed in `RUN_ELSEWHERE`. Commands inside sentences and tables are not covered.
  */
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { isExhaustive } from '@millrace/log-store/testing'
 import { TestProvider } from '@millrace/test-provider'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -123,27 +122,14 @@ async function post(user: ClusterUser, path: string, body: object = {}): Promise
 const receiptIn = (answer: string): string => JSON.parse(answer).records[0].receipt
 
 describe('the first steps', () => {
-  follow(
-    ['start.md#Start', 'start.md#Append and read', 'start.md#Work on records', 'start.md#Stop a node'],
-    async page => {
-      const user = await useFreePorts(page, 'dev', 3)
-      const dev = await page.start('millrace dev')
-      await dev.printed(/Ctrl-C/)
-      expect(await page.runThrough('tail demo')).toMatch(/^1000$/m)
-      const printed = (await page.start('curl -N')).printed(/"ann"/)
-      // A live read begins at the end of the log, so it misses the appends before it has connected.
-      do await appendOne(user, 'demo', 'ann')
-      while (!(await Promise.race([printed, sleep(100)])))
-      await (await page.start('consume')).printed(/mail to \w+/)
-      await waitUntilHealthy(page)
-      await page.runThrough('kill -9')
-      await dev.printed(/node 2 .*SIGKILL/)
-      // The exit code of the last `cluster status` depends on whether the node is back.
-      await waitUntilHealthy(page)
-    },
-  )
+  follow(['reference/cli.md#First steps'], async page => {
+    await useFreePorts(page, 'dev', 3)
+    await (await page.start('millrace dev')).printed(/Ctrl-C/)
+    expect(await page.runThrough('tail demo')).toMatch(/^1000$/m)
+    await (await page.start('consume')).printed(/mail to \w+/)
+  })
 
-  follow(['start.md#Run one node'], async page => {
+  follow(['reference/cli.md#millrace serve'], async page => {
     await useFreePorts(page, 'serve', 1)
     await page.start('millrace serve')
     await waitUntilHealthy(page)

@@ -34,7 +34,7 @@ export function programOf(page: string): string {
 /** Pages whose program is meant to print something. `orders` gets a record before each run, with a total of 7. */
 export const PRINTS: Readonly<Record<string, RegExp>> = {
   'README.md': /pack 2 × mill/,
-  'docs/start.md': /^12$/m,
+  'docs/testing.md': /^12$/m,
   'docs/concepts/browser.md': /^hello$/m,
   'docs/concepts/results.md': /^packed mill\nreceipts \d \d audit\na mill costs 12$/m,
   'docs/concepts/job-fate.md':

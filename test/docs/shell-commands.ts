@@ -5,7 +5,7 @@ import { expect } from 'vitest'
 import { type Running, Terminal } from '../interop/keycloak/terminal.ts'
 
 const DOCS = join(import.meta.dirname, '../../docs')
-const PAGES = globSync(['start.md', '{concepts,operate,reference}/*.md'], { cwd: DOCS }).toSorted()
+const PAGES = globSync(['testing.md', '{concepts,operate,reference}/*.md'], { cwd: DOCS }).toSorted()
 
 /** Indented blocks in other languages. Every other block counts as shell, so a new program cannot go unnoticed. */
 const NOT_SHELL = /^(UPDATE |const |event: |express && )/
