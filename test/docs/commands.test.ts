@@ -139,10 +139,9 @@ describe('the first steps', () => {
 describeNightly('without a running cluster', () => {
   follow(['concepts/guarantees.md', 'operate/kubernetes.md#2. Make the certificates'])
 
-  follow(['operate/cluster.md#Several nodes on one machine'], async page => {
+  follow(['operate/sizing.md#Several nodes on one machine'], async page => {
     await useFreePorts(page, 'serve', 2)
     page.terminal.save([['node.yaml', 'dataDir: data']])
-    page.replace({ '/etc/millrace/': '' })
     await page.start('millrace serve')
     await waitUntilHealthy(page)
   })

@@ -1,5 +1,5 @@
 /**
- * Follows "Containers" in docs/operate/cluster.md on the engine at `TEST_DOCKER_HOST`, whose machine must have the ports
+ * Follows docs/operate/containers.md on the engine at `TEST_DOCKER_HOST`, whose machine must have the ports
  * 7070, 7080 and 7090 free. The image `millrace` is replaced and stays there. `TEST_DOCKER_NOFILE` lowers the limit of open
  * files in compose.yaml, for an engine that cannot grant it.
  */
