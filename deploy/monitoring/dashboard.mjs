@@ -86,12 +86,12 @@ const ROWS = [
     ],
     [
       {
-        title: 'Results in outboxes',
+        title: 'Results in forwarding queues',
         unit: 'short',
         shows: [[`sum by (topic) (millrace_outbox_records{${TOPICS}})`, '{{topic}}']],
       },
       {
-        title: 'Oldest result in an outbox',
+        title: 'Oldest result in a forwarding queue',
         unit: 's',
         shows: [[`max by (topic) (millrace_outbox_oldest_seconds{${TOPICS}})`, '{{topic}}']],
       },

@@ -120,12 +120,14 @@ describe.runIf(hasChromium)('flows in the console (needs Chromium)', () => {
     await using seen = await visit(browser, cluster, { ...VIEWS.light, node: source! })
     const { page } = seen
     await seen.open('#/topics/orders')
-    const notice = page.getByText(`The outbox is stuck: 1 result for paid, partition ${partition}`)
+    const notice = page.getByText(`The forwarding queue is stuck: 1 result for paid, partition ${partition}`)
     await notice.waitFor()
     await look(page, 'outbox-light')
     const described = (...flags: string[]) =>
       runMillrace(['topics', 'describe', 'orders', ...flags], { env: cluster.via(source!).env })
-    expect((await described()).stdout).toMatch(new RegExp(`1 record in the outbox.*\\n.*\\n +0 +paid/${partition} +1 `))
+    expect((await described()).stdout).toMatch(
+      new RegExp(`1 record in forwarding queues.*\\n.*\\n +0 +paid/${partition} +1 `),
+    )
     expect(JSON.parse((await described('--json')).stdout).outbox).toMatchObject([
       { topic: 'paid', partition, records: 1 },
     ])

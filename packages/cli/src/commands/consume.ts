@@ -37,14 +37,14 @@ interface ConsumeFlags extends ClusterFlags, ResultFlags {
 export function consumeCommand(terminal: Terminal): Command {
   return addClusterOptions(
     addResultOptions(new Command('consume'))
-      .description('handle records as a member of a consumer group: print each one, or give it to a command')
+      .description('handle records as a worker of a consumer group: print each one, or give it to a command')
       .argument('<TOPIC>')
       .argument(
         '[COMMAND...]',
         'after --: runs once per record, with the record on stdin; exit code 0 marks it done, any other fails it',
       )
       .addOption(
-        new Option('--group <NAME>', 'the consumer group; its members share the records').makeOptionMandatory(),
+        new Option('--group <NAME>', 'the consumer group; its workers share the records').makeOptionMandatory(),
       )
       .option('--name <NAME>', 'name of this worker, for operators (default: host name and process id)')
       .option('--concurrency <N>', 'records handled concurrently (default: 1)', text =>

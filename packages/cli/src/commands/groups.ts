@@ -63,7 +63,7 @@ export function groupsCommand(terminal: Terminal): Command {
       .action(async (topic: string | undefined, flags: JsonFlags) => {
         const found = await withClient(flags, client => client.groups.list(topic))
         if (flags.json === true) terminal.print(JSON.stringify(found))
-        else if (found.length === 0) terminal.note('no consumer groups yet; the first member of one creates it')
+        else if (found.length === 0) terminal.note('no consumer groups yet; the first worker of one creates it')
         else printGroups(terminal, found)
       }),
   )
@@ -91,7 +91,7 @@ export function groupsCommand(terminal: Terminal): Command {
   groups.addCommand(pauseCommand(terminal))
   groups.addCommand(resumeCommand(terminal))
   groups.addCommand(
-    inGroup('delete', 'delete a group; its members end').action(
+    inGroup('delete', 'delete a group; its workers end').action(
       async (topic: string, group: string, flags: JsonFlags) => {
         await withClient(flags, client => client.groups.delete(topic, group))
         if (flags.json === true) terminal.print(JSON.stringify({ deleted: group }))
@@ -149,7 +149,7 @@ async function allPages(
 const WITHOUT_WAITING = { connectTimeoutMs: 1 }
 
 function createCommand(terminal: Terminal): Command {
-  const command = inGroup('create', 'create a group before its first member does')
+  const command = inGroup('create', 'create a group before its first worker does')
   return addLetterOptions(addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, true))
     .addOption(startOption())
     .addOption(orderOption())

@@ -58,7 +58,7 @@ export function topicsCommand(terminal: Terminal): Command {
           printTopic(terminal, topic)
           for (const line of outboxLines(targets, Date.now())) terminal.print(line)
         }
-        if (problem !== undefined) terminal.note(`not all of the outbox is known: ${problem}`)
+        if (problem !== undefined) terminal.note(`not all forwarding queues are known: ${problem}`)
       }),
   )
   topics.addCommand(

@@ -62,7 +62,7 @@ test('a group shows its members once, and parked, waiting and held records apart
   printGroup(streamTerminal(out as unknown as NodeJS.WriteStream, out), group, NOW)
   const text = String(out.read())
   expect(text).toMatch(/^jobs +g +key +10 +1s–5m +3 +at most 0\.5\/s$/m)
-  expect(text.slice(text.indexOf('MEMBER  '))).toBe(`MEMBER             FROM                 HAS  FOR
+  expect(text.slice(text.indexOf('WORKER  '))).toBe(`WORKER             FROM                 HAS  FOR
 web-1:42\\u{1b}[2J  billing at 10.0.0.9    1   2h  2 handlers past the time limit
 
 Parked, until you retry or drop them:
@@ -72,7 +72,7 @@ partition 0 offset 3: 2 attempts, parked: no\\u{a}customer (2h ago)
 Failed, awaiting redelivery:
 partition 1 offset 4: 2 attempts, again at 1970-01-01T02:46:40.000Z: down (5s ago)
 
-Held longest by members:
+Held longest by workers:
 partition 1 offset 5: web-1:42\\u{1b}[2J has held it for 2h
 `)
 })

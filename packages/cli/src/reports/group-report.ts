@@ -52,13 +52,13 @@ export function printGroup(terminal: Terminal, group: GroupDescription, nowMs: n
   const columns = right(
     'partition',
     'leader',
-    'unsettled',
+    'lag',
     'oldest',
-    'with members',
+    'with workers',
     'waiting',
     'parked',
     'removed',
-    'members',
+    'workers',
   )
   const rows = group.partitions.map(partition => {
     const { oldestTime, members, leaderNode } = partition
@@ -127,7 +127,7 @@ function printMembers(terminal: Terminal, { partitions, kafkaMembers }: GroupDes
     })
   }
   if (byId.size === 0) return
-  const columns = [...left('member', 'from'), ...right('has', 'for'), ...left('')]
+  const columns = [...left('worker', 'from'), ...right('has', 'for'), ...left('')]
   const rows = [...byId.values()].map(member => [
     nameOf(member),
     printable([member.identity, member.address].filter(text => text !== '').join(' at ')),
@@ -154,13 +154,13 @@ function overdueText(handlers: number): string {
 }
 
 function nameOf({ name, address, member }: GroupMember): string {
-  return printable(name || address) || `member ${member}`
+  return printable(name || address) || `worker ${member}`
 }
 
 const TITLES: Readonly<Record<OpenRecord['state'], string>> = {
   parked: 'Parked, until you retry or drop them',
   waiting: 'Failed, awaiting redelivery',
-  handedOut: 'Held longest by members',
+  handedOut: 'Held longest by workers',
 }
 
 function printState(terminal: Terminal, group: GroupDescription, state: OpenRecord['state'], nowMs: number): void {
@@ -178,9 +178,9 @@ function recordLine(record: OpenRecord, nowMs: number): string {
   const place = `partition ${partition} offset ${offset}${keyBytes === undefined ? '' : ` key ${keyText(keyBytes)}`}`
   const ago = since === undefined ? '' : formatAge(nowMs - since)
   if (state === 'handedOut')
-    return `${place}: ${member === undefined ? 'a member' : nameOf(member)} has held it for ${ago}${reportText(report, nowMs)}`
+    return `${place}: ${member === undefined ? 'a worker' : nameOf(member)} has held it for ${ago}${reportText(report, nowMs)}`
   const tries = formatCounted(attempts, 'attempt')
-  const count = deaths === 0 ? tries : `${tries}, ${formatCounted(deaths, 'lost member')}`
+  const count = deaths === 0 ? tries : `${tries}, ${formatCounted(deaths, 'lost worker')}`
   const next = dueTime === undefined ? 'parked' : `again at ${new Date(dueTime).toISOString()}`
   return `${place}: ${count}, ${next}: ${printable(error)}${ago && ` (${ago} ago)`}`
 }
@@ -221,7 +221,9 @@ export function printFoundRecord(terminal: Terminal, found: FoundRecord, nowMs: 
       found.before === 0 ? 'it is the next one' : `${formatCount(found.before)} records of its partition come first`
     terminal.print(`not handed out yet: ${others}`)
   } else if (found.state === 'handedOut' && found.member === undefined)
-    terminal.print('acknowledged, but its results have not arrived: see the outbox in millrace topics describe')
+    terminal.print(
+      'acknowledged, but its results have not arrived: see the forwarding queues in millrace topics describe',
+    )
   else if ('offset' in found) terminal.print(recordLine(found, nowMs))
   else terminal.print(found.outcome ?? PLACES[found.state])
   if ('paused' in found) terminal.print('its key is paused')

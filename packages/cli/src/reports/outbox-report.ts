@@ -19,7 +19,7 @@ export function outboxLines(targets: readonly OutboxTarget[], nowMs: number): st
     ])
   const columns = [...right('partition'), ...left('for'), ...right('records', 'size', 'oldest'), ...left('last error')]
   return [
-    `${formatCounted(records, 'record')} in the outbox, on the way to other partitions:`,
+    `${formatCounted(records, 'record')} in forwarding queues, on the way to other partitions:`,
     ...tableLines(columns, rows),
   ]
 }

@@ -29,7 +29,7 @@ const GROUP_COLUMNS = [
   { title: 'Group' },
   { title: 'State', isMinor: true },
   { title: 'Done', isNumber: true },
-  { title: 'Open', isNumber: true },
+  { title: 'Lag', isNumber: true },
 ]
 
 interface BusiestProps {

@@ -34,7 +34,7 @@ export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChart
         <span class="key soft">
           <span>
             <i />
-            open
+            lag
           </span>
           <span>
             <i class="bad" />
@@ -56,7 +56,7 @@ export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChart
         </span>
       </div>
       <Chart
-        label={`${count(open ?? 0)} records are open now, and ${count(numbers.parked)} parked.`}
+        label={`The lag is ${count(open ?? 0)} now, and ${count(numbers.parked)} more are parked.`}
         span={span}
         area={area}
         line={line}

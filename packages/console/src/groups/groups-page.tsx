@@ -60,7 +60,7 @@ export function GroupList({ place, topic = '' }: { readonly place: Place; readon
     { title: 'Group', order: 'name' },
     { title: 'State', isMinor: true },
     { title: 'Done', order: 'rate', isNumber: true, isDescending: true, isMinor: true },
-    { title: 'Open', order: 'open', isNumber: true, isDescending: true },
+    { title: 'Lag', order: 'open', isNumber: true, isDescending: true },
     { title: 'Oldest', order: 'oldest', isNumber: true, isMinor: true },
     { title: 'Parked', order: 'parked', isNumber: true, isDescending: true },
     { title: 'Workers', order: 'members', isNumber: true, isMinor: true },
@@ -124,9 +124,7 @@ function Row({ row, perSecond, span, points }: RowProps): VNode {
       <td class="n minor">{oldestTime === undefined ? '–' : duration(nowMs() - oldestTime)}</td>
       <td class={parked > 0 ? 'n bad' : 'n'}>{count(parked)}</td>
       <td class="n minor">{count(members)}</td>
-      <td class="minor">
-        {points !== undefined && <Spark points={points} span={span} label={`Open records of ${group}`} />}
-      </td>
+      <td class="minor">{points !== undefined && <Spark points={points} span={span} label={`Lag of ${group}`} />}</td>
     </tr>
   )
 }

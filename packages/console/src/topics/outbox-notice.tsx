@@ -31,7 +31,7 @@ export function OutboxNotice({ topic }: { readonly topic: string }): VNode | nul
                 !
               </span>
               <p>
-                The outbox is stuck: {counted(records, 'result')} for{' '}
+                The forwarding queue is stuck: {counted(records, 'result')} for{' '}
                 <a href={link(['topics', name, 'partitions'])}>{name}</a>, {named('partition', partitions)}, the oldest
                 for {duration(nowMs() - Number(targets[0]!.oldestTime))}. {error && <span class="soft">{error}</span>}
               </p>

@@ -18,10 +18,10 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   TOPIC_REPLACED:
     'The topic was deleted, and another one now has its name. Saved positions of the old topic are not valid in the new one.',
   UNKNOWN_GROUP: 'The topic has no consumer group with this name.',
-  GROUP_DELETED: 'The consumer group was deleted while a member used it.',
+  GROUP_DELETED: 'The consumer group was deleted while a worker used it.',
   GROUP_BEHIND: 'Consumer groups have not consumed the records that would be removed; the message names them.',
   RECORD_TAKEN_BACK:
-    'A record of a consumer group is no longer leased to the member, because of a seek or because the member was presumed dead: its result is ignored.',
+    'A record of a consumer group is no longer leased to the worker, because of a seek or because the worker was presumed dead: its result is ignored.',
   JOB_NOT_DONE:
     'The job that `groups.wait` waited for is parked, was dropped, cancelled or removed, has an unknown outcome, or does not exist; `details` say which.',
   WAIT_TIMEOUT: 'The job had not ended when the time limit of `groups.wait` passed. It may still run.',

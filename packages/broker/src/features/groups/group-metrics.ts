@@ -9,7 +9,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_unsettled_records',
     type: 'gauge',
-    help: 'Records that a consumer group has not completed, in partitions that this node leads.',
+    help: 'Lag: records that a consumer group has not finished, in partitions that this node leads.',
     read: ({ unsettled }) => unsettled,
   },
   {
@@ -27,7 +27,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_oldest_seconds',
     type: 'gauge',
-    help: 'Age of the oldest unsettled record that is not parked; 0 if none.',
+    help: 'Age of the oldest unfinished record that is not parked; 0 if none.',
     read: ({ oldestMs }) => Math.max(0, wallMs() - oldestMs) / 1_000,
   },
   {
@@ -87,7 +87,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_members',
     type: 'gauge',
-    help: 'Members of a consumer group that are connected to this node, and Kafka consumers whose group it coordinates.',
+    help: 'Workers of a consumer group that are connected to this node, and Kafka consumers whose group it coordinates.',
     read: ({ members }) => members.size,
   },
 ]

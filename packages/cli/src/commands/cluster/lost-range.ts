@@ -131,7 +131,7 @@ const WHAT_IS_LOST = [
   'Record ids are forgotten too, so a repeated id is stored again. If the range blocks the partition, all later schedules,',
   'cancellations and releases of scheduled records are undone: check them afterwards with millrace schedules list.',
   'Consumer groups then repeat the later jobs and their results, and waiting flows may need millrace flows finish.',
-  'Otherwise they restart at their first unsettled record, and repeat the jobs after it.',
+  'Otherwise they restart at their first unfinished record, and repeat the jobs after it.',
   'There may be more ranges. Once one is abandoned, keys and streams may be unavailable until all are.',
 ]
 
