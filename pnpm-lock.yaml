@@ -177,6 +177,9 @@ catalogs:
     yjs:
       specifier: ^13.6.33
       version: 13.6.33
+    zod:
+      specifier: 4.6.7
+      version: 4.6.7
 
 overrides:
   '@durable-streams/server-conformance-tests>vitest': '-'
@@ -323,9 +326,9 @@ importers:
       rolldown:
         specifier: 'catalog:'
         version: 1.6.0
-      valibot:
+      zod:
         specifier: 'catalog:'
-        version: 1.6.0(typescript@7.1.2)
+        version: 4.6.7
     devDependencies:
       '@types/node':
         specifier: 'catalog:'

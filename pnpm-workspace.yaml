@@ -72,6 +72,7 @@ catalog:
   vitest: 5.1.2
   yaml: 2.9.1
   yjs: ^13.6.33
+  zod: 4.6.7
 
 # The suite has to register its tests with the Vitest that runs them, which is hoisted, and not with a copy of its own.
 overrides:

@@ -1,13 +1,14 @@
-/** Follows the history of a chat, and begins the conversation again from it after each question, in every tab. */
+/** Follows the history of a chat, and begins the conversation again from it after each request, in every tab. */
+import type { UIMessage } from 'ai'
 import { type ReactNode, useCallback, useEffect, useState } from 'react'
 import { createRoot } from 'react-dom/client'
-import { Conversation, type Message } from './conversation.tsx'
+import { Conversation } from './conversation.tsx'
 
 const RETRY_MS = 500
 const id = encodeURIComponent(new URLSearchParams(location.search).get('chat') ?? '')
 
 function App(): ReactNode {
-  const [history, setHistory] = useState<{ version: number; messages: Message[] }>()
+  const [history, setHistory] = useState<{ version: number; messages: UIMessage[] }>()
   const [attempt, setAttempt] = useState(0)
   const [isConnected, setConnected] = useState(false)
   const [draft, setDraft] = useState('')

@@ -13,8 +13,8 @@ export async function loadPageFiles(): Promise<PageFiles> {
   const checks = { moduleLevelDirective: false }
   const { output } = await build({ input: join(FOLDER, 'main.tsx'), platform: 'browser', write: false, checks })
   return new Map([
-    ['/', { type: 'text/html', text: await readFile(join(FOLDER, 'index.html'), 'utf8') }],
-    ['/style.css', { type: 'text/css', text: await readFile(join(FOLDER, 'style.css'), 'utf8') }],
-    ['/main.js', { type: 'text/javascript', text: output[0].code }],
+    ['/', { type: 'text/html; charset=utf-8', text: await readFile(join(FOLDER, 'index.html'), 'utf8') }],
+    ['/style.css', { type: 'text/css; charset=utf-8', text: await readFile(join(FOLDER, 'style.css'), 'utf8') }],
+    ['/main.js', { type: 'text/javascript; charset=utf-8', text: output[0].code }],
   ])
 }

@@ -1,15 +1,17 @@
-/** The server of examples/chat in a process of its own, and the tabs of a browser that use it. */
+/** A server of examples/chat in a process of its own, and the tabs of a browser that use it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { BrowserContext, Locator, Page } from 'playwright-core'
-import { build } from 'rolldown'
-import { freePorts, temporaryFolder, waitFor } from '../base/testkit.ts'
+import { freePorts, runMillrace, type TestCluster, temporaryFolder, waitFor } from '../base/testkit.ts'
 
 export const EXAMPLE: string = join(import.meta.dirname, '../../../examples/chat')
 
 const START: string = JSON.parse(readFileSync(join(EXAMPLE, 'package.json'), 'utf8')).scripts.start
+const START_ARGS = START.split(' ')
+  .slice(1)
+  .map(word => (word.endsWith('.ts') ? join(EXAMPLE, word) : word))
 const LOAD_GATE = `--import=${new URL('chat-model-gate.ts', import.meta.url)}`
 
 /** Servers start one after the other, since loading their sources takes a whole processor. */
@@ -23,19 +25,20 @@ export class ChatApp implements AsyncDisposable {
   readonly #env: NodeJS.ProcessEnv
   readonly #folder = temporaryFolder('chat')
   readonly #gate = join(this.#folder.path, 'model-gate')
-  readonly #file: string
+  readonly #args: readonly string[]
   #child: ChildProcess | undefined
 
-  private constructor(port: number, variables: NodeJS.ProcessEnv, file: string) {
-    this.#file = file
+  private constructor(port: number, variables: NodeJS.ProcessEnv, args: readonly string[]) {
+    this.#args = args
     this.url = `http://127.0.0.1:${port}`
     const { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS } = process.env
     this.#env = { PATH, NODE_COMPILE_CACHE, NODE_OPTIONS, ...variables, PORT: String(port), MODEL_GATE: this.#gate }
   }
 
-  static async start(variables: NodeJS.ProcessEnv = {}, file: string = START.split(' ').at(-1)!): Promise<ChatApp> {
+  /** @param args the arguments of Node; default: those of the script `start` */
+  static async start(variables: NodeJS.ProcessEnv = {}, args: readonly string[] = START_ARGS): Promise<ChatApp> {
     const [port] = await freePorts(1)
-    const app = new ChatApp(port!, variables, file)
+    const app = new ChatApp(port!, variables, args)
     const started = lastStart.then(() => app.start())
     lastStart = Promise.allSettled([started])
     await started.catch(async (error: unknown) => {
@@ -45,10 +48,9 @@ export class ChatApp implements AsyncDisposable {
     return app
   }
 
-  /** Runs the script `start` in a temporary folder, which gets the data. */
+  /** Runs the server in a temporary folder, which gets the data. */
   async start(): Promise<void> {
-    const args = START.split(' ').map(word => (word.endsWith('.ts') ? join(EXAMPLE, this.#file) : word))
-    const child = spawn(process.execPath, [LOAD_GATE, ...args.slice(1)], { cwd: this.#folder.path, env: this.#env })
+    const child = spawn(process.execPath, [LOAD_GATE, ...this.#args], { cwd: this.#folder.path, env: this.#env })
     this.#child = child
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       this.stdout += text
@@ -76,6 +78,11 @@ export class ChatApp implements AsyncDisposable {
     return (await once(this.#child!, 'exit'))[0]
   }
 
+  /** Counts the lines of the output that begin with a text. */
+  printed(text: string): number {
+    return this.stdout.split('\n').filter(line => line.startsWith(text)).length
+  }
+
   /** Keeps answers from ending until the result is disposed of. */
   holdAnswers(): Disposable {
     writeFileSync(this.#gate, '')
@@ -92,16 +99,17 @@ export class ChatApp implements AsyncDisposable {
   }
 }
 
-/** Bundles the page of the manual. It renders in React's strict mode, as under `next dev`. */
-export async function manualPageScript(): Promise<string> {
-  const input = join(EXAMPLE, 'src/app/page.tsx')
-  const render = `
-    import { StrictMode } from 'react'
-    import { createRoot } from 'react-dom/client'
-    createRoot(document.querySelector('main')).render(<StrictMode><Page /></StrictMode>)`
-  const plugins = [{ name: 'render', transform: (code: string, id: string) => (id === input ? code + render : null) }]
-  const checks = { moduleLevelDirective: false }
-  return (await build({ input, plugins, checks, platform: 'browser', write: false })).output[0].code
+/** Runs a page's commands. The topic has one partition, so that its leader is known. @returns the server's variables */
+export async function prepare(cluster: TestCluster, page: string): Promise<NodeJS.ProcessEnv> {
+  const printed: string[] = []
+  for (const [, line = ''] of page.matchAll(/millrace ((?:topics|tokens) create [^`\n]*)/g)) {
+    const args = line.split(' ').map(word => word.replaceAll("'", ''))
+    const more = line.startsWith('topics') ? ['--partitions', '1'] : []
+    const { exitCode, stdout, stderr } = await runMillrace([...args, ...more], { env: cluster.env })
+    if (exitCode !== 0) throw new Error(`millrace ${line}: ${stderr}`)
+    printed.push(stdout.trim())
+  }
+  return { ...cluster.programEnv, MILLRACE_TOKEN: printed[1] }
 }
 
 export class ChatTab {

@@ -6,10 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { startBroker } from '@millrace/broker'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, it } from 'vitest'
-import { scriptedAnswer } from '../../../examples/chat/src/model.ts'
+import { ENDING, scriptedAnswer } from '../../../examples/chat/src/model.ts'
 import { hasChromium, startBrowser } from '../../console/browser.ts'
-import { runMillrace, startCluster, TcpProxy, type TestCluster } from '../base/testkit.ts'
-import { ChatApp, ChatTab, EXAMPLE, manualPageScript } from './chat-app.ts'
+import { startCluster } from '../base/testkit.ts'
+import { ChatApp, ChatTab, EXAMPLE, prepare } from './chat-app.ts'
 
 const README = readFileSync(join(EXAMPLE, 'README.md'), 'utf8')
 
@@ -23,25 +23,23 @@ function whole(
   return { question, answer: scriptedAnswer(question, earlier), status: '' }
 }
 
-/** Runs the README's commands. The topic has one partition, so that its leader is known. @returns the server's variables */
-async function prepare(cluster: TestCluster): Promise<NodeJS.ProcessEnv> {
-  const printed: string[] = []
-  for (const [, line = ''] of README.matchAll(/millrace ((?:topics|tokens) create .*)$/gm)) {
-    const args = line.split(' ').map(word => word.replaceAll("'", ''))
-    const more = line.startsWith('topics') ? ['--partitions', '1'] : []
-    const { exitCode, stdout, stderr } = await runMillrace([...args, ...more], { env: cluster.env })
-    if (exitCode !== 0) throw new Error(`millrace ${line}: ${stderr}`)
-    printed.push(stdout.trim())
-  }
-  return { ...cluster.programEnv, MILLRACE_TOKEN: printed[1] }
+const COOKIE = { cookie: 'chat-session=ann' }
+
+function submission(chat: string, id: string, text: string, trigger = 'submit-message'): object {
+  return { id: chat, trigger, messages: [{ id, role: 'user', parts: [{ type: 'text', text }] }] }
 }
 
-const ASKED = { id: 'chat', messages: [{ id: 'q', role: 'user', parts: [{ type: 'text', text: 'Why?' }] }] }
-
-/** Both servers understand this request. */
 function ask(app: ChatApp): Promise<Response> {
-  const headers = { cookie: 'chat-session=ann' }
-  return fetch(`${app.url}/api/chat?id=a`, { method: 'POST', headers, body: JSON.stringify(ASKED) })
+  const headers = { ...COOKIE, 'content-type': 'application/json' }
+  return fetch(`${app.url}/api/chat`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(submission('chat', 'q', 'Why?')),
+  })
+}
+
+async function resume(app: ChatApp): Promise<string> {
+  return (await fetch(`${app.url}/api/chat/chat/stream`, { headers: COOKIE })).text()
 }
 
 function textOf(events: string): string {
@@ -50,12 +48,9 @@ function textOf(events: string): string {
 
 const startChatBroker = () => startBroker({ topics: { chats: { keys: true, partitions: 1 } } })
 
-it.for([
-  ['src/main.ts', '/api/chat/chat/stream'],
-  ['src/hono.ts', '/api/chat?id=a'],
-])('%s finishes an answer without a reader at SIGTERM', async ([file, path], { expect }) => {
+it('the server finishes an answer without a reader at SIGTERM', async ({ expect }) => {
   await using broker = await startChatBroker()
-  await using app = await ChatApp.start({ MILLRACE_URL: broker.url }, file)
+  await using app = await ChatApp.start({ MILLRACE_URL: broker.url })
   const held = app.holdAnswers()
   // A connection that stays open, as that of a proxy does, must not keep the server from ending.
   createConnection(Number(new URL(app.url).port), '127.0.0.1').resume()
@@ -65,27 +60,22 @@ it.for([
   held[Symbol.dispose]()
   expect(await stopped).toBe(0)
   await app.start()
-  const response = await fetch(app.url + path, { headers: { cookie: 'chat-session=ann' } })
-  expect([textOf(await response.text()), app.stderr]).toEqual([whole('Why?').answer, ''])
+  expect([textOf(await resume(app)), app.stderr]).toEqual([whole('Why?').answer, ''])
 })
 
 it.concurrent('an answer outlives half a minute without the cluster', async ({ expect }) => {
-  await using broker = await startChatBroker()
-  const proxy = await TcpProxy.to(Number(new URL(broker.url).port))
-  try {
-    await using app = await ChatApp.start({ MILLRACE_URL: `http://127.0.0.1:${proxy.port}` }, 'src/hono.ts')
-    const held = app.holdAnswers()
-    const events = (await ask(app)).text()
-    proxy.set('cut')
-    held[Symbol.dispose]()
-    const reloaded = fetch(`${app.url}/api/chat?id=a`).then(response => response.text())
-    expect(await Promise.race([events, sleep(30_000, 'paused')])).toBe('paused')
-    proxy.set('open')
-    for (const read of [events, reloaded]) expect(textOf(await read)).toBe(whole('Why?').answer)
-    expect(app.stderr).toBe('')
-  } finally {
-    await proxy.close()
-  }
+  await using cluster = await startCluster({ nodes: 1, secure: true })
+  await using app = await ChatApp.start(await prepare(cluster, README))
+  const node = cluster.nodes[0]!
+  const held = app.holdAnswers()
+  const events = (await ask(app)).text()
+  await node.crash()
+  held[Symbol.dispose]()
+  const reloaded = resume(app)
+  expect(await Promise.race([events, sleep(30_000, 'paused')])).toBe('paused')
+  await node.start()
+  for (const read of [events, reloaded]) expect(textOf(await read)).toBe(whole('Why?').answer)
+  expect(app.stderr).toBe('')
 })
 
 describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
@@ -110,7 +100,7 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
     const api = `${app.url}/api/chat/${new URL(tab.page.url()).searchParams.get('chat')}/stream`
     expect((await stranger.request.get(api)).status()).toBe(204)
     expect((await fetch(api)).status).toBe(401)
-    expect((await context.request.post(`${app.url}/api/chat`, { data: '{' })).status()).toBe(400)
+    expect((await context.request.post(`${app.url}/api/chat`, { data: {} })).status()).toBe(400)
 
     await tab.ask(ENDLESS)
     await tab.page.getByText('You asked “a a a').waitFor()
@@ -122,40 +112,38 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
     expect([await app.stop(), app.stderr]).toEqual([0, ''])
   })
 
-  it("the manual's page resumes, reconnects and stops", async ({ expect }) => {
+  it('runs a tool once after its approval in either tab, and not after a denial', async ({ expect }) => {
     await using broker = await startChatBroker()
-    await using app = await ChatApp.start({ MILLRACE_URL: broker.url }, 'src/hono.ts')
+    await using app = await ChatApp.start({ MILLRACE_URL: broker.url })
     await using context = await browser.newContext()
-    const script = await manualPageScript()
-    const html = '<meta charset="utf-8"><main></main><script type="module" src="page.js"></script>'
-    await context.route(`${app.url}/`, route => route.fulfill({ contentType: 'text/html', body: html }))
-    await context.route('**/page.js', route => route.fulfill({ contentType: 'text/javascript', body: script }))
-    const { page } = await ChatTab.open(context, app.url)
-    async function askInPage(question: string) {
-      await page.getByLabel('Question').fill(question)
-      await page.keyboard.press('Enter')
-      await page.getByText(`You asked “${question}”`).waitFor()
-    }
+    const first = await ChatTab.open(context, app.url)
+    const second = await ChatTab.open(context, first.page.url())
+    const approved = { question: 'A refund, please.', answer: `The order is refunded. ${ENDING}`, status: '' }
+    await first.ask(approved.question)
+    await first.page.getByText('Refund order-7?').waitFor()
+    await second.page.reload()
+    await second.ended(0)
+    expect(app.printed('Refunding')).toBe(0)
     {
       using _held = app.holdAnswers()
-      await askInPage('Why?')
-      await page.reload()
-      await page.getByText('I only pretend').waitFor()
+      await second.page.getByRole('button', { name: 'Approve' }).click()
+      await first.begun(0)
+      await second.page.reload()
+      await second.begun(0)
     }
-    await page.getByText('Done.').waitFor()
-    using _held = app.holdAnswers()
-    await askInPage('How?')
-    await page.route(/api/, route => route.abort())
-    await page.reload()
-    await page.getByText('Reconnect').waitFor()
-    await page.unrouteAll()
-    await page.getByText('Reconnect').click()
-    await page.getByText('after 2 messages').waitFor()
-    await page.getByRole('button', { name: 'Stop' }).click()
-    await page.getByText('Stopped.').waitFor()
-    const shown = (await page.locator('p').allTextContents()).map(text => text.trim())
-    expect(shown).toEqual(['Why?', whole('Why?').answer, 'How?', expect.stringMatching(/Stopped\.$/)])
-    expect(app.stderr).toBe('')
+    for (const tab of [first, second]) expect(await tab.ended(0)).toEqual(approved)
+
+    const denied = { question: 'Another refund.', answer: `The order is not refunded. ${ENDING}`, status: '' }
+    await first.ask(denied.question)
+    await second.page.getByText('Refund order-7?').waitFor()
+    await first.page.reload()
+    await first.page.getByRole('button', { name: 'Deny' }).click()
+    for (const tab of [first, second]) {
+      await tab.begun(1)
+      expect([await tab.ended(1), await tab.ended(0)]).toEqual([denied, approved])
+      expect(await tab.page.locator('article, fieldset').count()).toBe(4)
+    }
+    expect([app.printed('Refunding order-7'), app.stderr]).toEqual([1, ''])
   })
 
   it('answers questions without an open page, and stops the earlier of two that come at once', async ({ expect }) => {
@@ -163,15 +151,15 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
     await using app = await ChatApp.start({ MILLRACE_URL: broker.url })
     await using context = await browser.newContext()
     await context.request.get(app.url)
-    const submit = async (id: string, text: string, messageId?: string) => {
-      const data = { id: 'new', messages: [{ id, parts: [{ text }] }], messageId }
+    const submit = async (id: string, text: string, trigger?: string) => {
+      const data = submission('new', id, text, trigger)
       return (await context.request.post(`${app.url}/api/chat`, { data, timeout: 0 })).text()
     }
     await submit('first', 'Why?')
     const endless = [submit('a', ENDLESS), submit('b', ENDLESS)]
-    expect(await Promise.race(endless)).toContain('Stopped.')
+    expect(await Promise.race(endless)).toContain('"finishReason":"interrupted"')
 
-    await Promise.all([...endless, submit('first', 'Why?', 'replaced')])
+    await Promise.all([...endless, submit('first', 'Why?', 'regenerate-message')])
     const tab = await ChatTab.open(context, `${app.url}/?chat=new`)
     expect(await tab.ended(0)).toEqual(whole('Why?'))
     expect([await tab.page.locator('article').count(), app.stderr]).toEqual([2, ''])
@@ -181,11 +169,11 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
     timeout: 300_000,
   }, async ({ expect }) => {
     await using cluster = await startCluster({ secure: true })
-    await using app = await ChatApp.start(await prepare(cluster))
+    await using app = await ChatApp.start(await prepare(cluster, README))
     await using context = await browser.newContext()
     const first = await ChatTab.open(context, app.url)
     const second = await ChatTab.open(context, first.page.url())
-    const stoppedModels = () => app.stdout.split('The model was stopped').length - 1
+    const stoppedModels = () => app.printed('The model was stopped')
     const turns: ReturnType<typeof whole>[] = []
     async function endTurn() {
       const turn = await first.ended(turns.length)
@@ -216,8 +204,16 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
       using _held = app.holdAnswers()
       const leader = cluster.nodes[(await cluster.leaders('chats'))[0]! - 1]!
       const [submit] = await Promise.all([first.page.waitForRequest('**/api/chat'), first.ask(expected.question)])
-      const submitAgain = async (body: string) => (await fetch('/api/chat', { method: 'POST', body })).body!.cancel()
-      await second.page.evaluate(submitAgain, submit.postData()!)
+      const submitAgain = async (body: string) => {
+        const response = await fetch('/api/chat', {
+          method: 'POST',
+          headers: { 'content-type': 'application/json' },
+          body,
+        })
+        await response.body!.cancel()
+        return response.status
+      }
+      expect(await second.page.evaluate(submitAgain, submit.postData()!)).toBe(200)
       await first.begun(1)
       await leader.crash()
       await first.page.reload()
@@ -229,7 +225,8 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
       expect(await first.isAnswering(1)).toBe(true)
     }
     expect(await endTurn()).toEqual(expected)
-    expect(await Promise.all(turns.map((_, at) => first.ended(at)))).toEqual(turns)
+    // Only the newest answer has a status.
+    expect(await first.ended(0)).toEqual({ ...turns[0], status: '' })
     expect(await second.page.locator('article').count()).toBe(4)
     expect([stoppedModels(), app.stderr, await second.page.locator('#problem').textContent()]).toEqual([2, '', ''])
   })

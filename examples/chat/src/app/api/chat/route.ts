@@ -1,6 +1,7 @@
 import { after } from 'next/server'
-import { serveAnswer } from '../../../answer.ts'
+import { answer, chats } from '../../../chats.ts'
+import { currentUser } from '../../user.ts'
 
-const route = (request: Request): Promise<Response> => serveAnswer(request, 'guest', after)
-
-export { route as DELETE, route as GET, route as POST }
+export async function POST(request: Request) {
+  return chats.of(await currentUser()).send(request, answer, { waitUntil: after })
+}
