@@ -21,10 +21,11 @@ const END_TO_END_TESTS = [
   'test/deploy/live/*.test.ts',
 ]
 const KEYCLOAK_TESTS = ['test/interop/keycloak/**/*.test.ts']
+const NEXT_TESTS = ['test/interop/next/**/*.test.ts']
 const S3_TESTS = ['test/interop/s3/**/*.test.ts']
 /** All other test files, so that a file in a new folder cannot be left out. */
 const UNIT_TESTS = globSync('**/*.test.ts', {
-  exclude: ['**/node_modules', '**/dist', ...END_TO_END_TESTS, ...KEYCLOAK_TESTS, ...S3_TESTS],
+  exclude: ['**/node_modules', '**/dist', ...END_TO_END_TESTS, ...KEYCLOAK_TESTS, ...NEXT_TESTS, ...S3_TESTS],
 })
 
 /** Returns the project of a unit test file. Only the files of `unit` share processes. */
@@ -179,6 +180,18 @@ export default defineConfig({
           // The files share one installation of SeaweedFS.
           maxWorkers: 1,
           sequence: { groupOrder: 3 },
+          testTimeout: 300_000,
+          hookTimeout: 900_000,
+          expect: { poll: { timeout: 120_000, interval: 250 } },
+        },
+      },
+      {
+        test: {
+          name: 'next',
+          include: NEXT_TESTS,
+          globalSetup: 'test/end-to-end/base/build.ts',
+          // The build of Next.js takes all processors.
+          sequence: { groupOrder: 4 },
           testTimeout: 300_000,
           hookTimeout: 900_000,
           expect: { poll: { timeout: 120_000, interval: 250 } },

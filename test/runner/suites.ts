@@ -87,6 +87,7 @@ export const SUITES: readonly Suite[] = [
   exhaustive('unit-exhaustive', 'unit*'),
   exhaustive('end-to-end-exhaustive', 'end-to-end', { SECURE: 'other' }),
   { name: 'keycloak', run: 'night', command: vitest('keycloak') },
+  { name: 'next', run: 'night', command: vitest('next') },
   { name: 's3', run: 'named', command: vitest('s3') },
   { name: 'simulation-long', run: 'night', command: simulation(`--seeds ${LONG_RUN_SEEDS}`) },
   { name: 'partitions-long', run: 'night', command: simulation('--only partitions --seeds 10000') },

@@ -126,13 +126,14 @@ async function tableRows(share: number): Promise<ListSuite> {
 export async function nightSuites(): Promise<readonly NightSuite[]> {
   return [
     // A stretch of 300 seeds or more also checks that the rare branches are reached.
-    worldSeeds('drawn', 31, 30),
+    worldSeeds('drawn', 29, 30),
     simulationSeeds('dead-letters', 1),
     allMutants(16),
     testFiles({ name: 'end-to-end-exhaustive', project: 'end-to-end', share: 16, variables: { SECURE: 'other' } }),
     testFiles({ name: 'unit-exhaustive', project: 'unit*', share: 11, stretchItemsMax: 30 }),
     await tableRows(7),
     testFiles({ name: 'keycloak', project: 'keycloak', share: 2 }),
+    testFiles({ name: 'next', project: 'next', share: 2 }),
     worldSeeds('events', 3, 4),
     // A stretch of 100 seeds or more also checks that every fault, operation and transition occurs.
     simulationSeeds(undefined, 5, 10),
