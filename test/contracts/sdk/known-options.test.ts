@@ -1,6 +1,7 @@
 /** Every call of the SDKs and of the embedded broker refuses options that it does not know, and takes `undefined` for those it does. */
 import * as brokerEntry from '@millrace/broker'
 import * as sdk from '@millrace/client'
+import * as chats from '@millrace/client/ai'
 import * as traces from '@millrace/client/opentelemetry'
 import * as web from '@millrace/client/web'
 import { firstValueFrom, mergeMap } from 'rxjs'
@@ -204,6 +205,14 @@ test('what only Node has: certificates, workers and deliveries', async () => {
 })
 
 test('millrace/opentelemetry', () => walk(traces, { openTelemetry: () => traces.openTelemetry(WRONG) }))
+
+test('millrace/ai', async () => {
+  await using client = sdk.connect(broker)
+  await walk(chats, { createChats: () => chats.createChats(client, WRONG) })
+  const own = chats.createChats(client).of('ann')
+  const send = () => own.send(new Request(broker.url), () => new ReadableStream(), WRONG)
+  await walk(own, { send }, 'resume stop messages follow')
+})
 
 test('millrace/broker, and with it millrace/testing', async () => {
   const { startBroker, loadConfig } = brokerEntry

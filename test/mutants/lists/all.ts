@@ -4,6 +4,7 @@ import { ARCHIVES } from './archives.ts'
 import { BLOCKED_KEYS } from './blocked-keys.ts'
 import { BROKER } from './broker.ts'
 import { CHANGES } from './changes.ts'
+import { CHATS } from './chats.ts'
 import { CLIENT } from './client.ts'
 import { COMPACTION } from './compaction.ts'
 import { CONSUMERS } from './consumers.ts'
@@ -49,6 +50,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BLOCKED_KEYS,
   ...DEAD_LETTERS,
   ...ARCHIVES,
+  ...CHATS,
   ...SCHEDULES,
   ...REPEATS,
   ...KEYS,
