@@ -46,7 +46,7 @@ test('each step of the tutorial prints what its page shows, and its files compil
 test.for(SDK_PAGES)('the TypeScript of %s runs twice on Node 22', page => runTwice(page, { project, node: oldNode }))
 
 test('the programs that need only the SDK compile', async () => {
-  expect(SDK_PAGES).toContain('README.md')
-  for (const page of SDK_PAGES) writeFileSync(join(project, `${page.replaceAll('/', '-')}.mts`), programOf(page))
+  expect(SDK_PAGES).toContain('README.md#1')
+  for (const page of SDK_PAGES) writeFileSync(join(project, `${page.replaceAll(/[/#]/g, '-')}.mts`), programOf(page))
   await compile('*.mts')
 })

@@ -1,7 +1,7 @@
 /**
  * Runs the TypeScript blocks of a page. They form one program, so a later block can use what an earlier one made; a block
  * with a `title` is a file, and has its own test. A program that waits for SIGTERM gets it when each of its consumer
- * groups has done a record.
+ * groups has done a record. In the README each block is a program, which `README.md#1` names.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -23,18 +23,25 @@ const SDK_REFERENCE = 'docs/reference/sdk/'
 function pages(): readonly string[] {
   const docs = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
   const files = docs.filter(file => file.endsWith('.md')).map(file => join('docs', file))
-  return ['README.md', ...files.filter(file => file !== ACCOUNTS_PAGE && !file.startsWith(SDK_REFERENCE))]
+  const readme = blocksOf('README.md').map((_, at) => `README.md#${at + 1}`)
+  return [...readme, ...files.filter(file => file !== ACCOUNTS_PAGE && !file.startsWith(SDK_REFERENCE))]
+}
+
+function blocksOf(file: string): readonly string[] {
+  return Array.from(readFileSync(join(ROOT, file), 'utf8').matchAll(/^```ts\n(.*?)^```$/gms), ([, block]) => block!)
 }
 
 export function programOf(page: string): string {
-  const text = readFileSync(join(ROOT, page), 'utf8')
-  return [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, block]) => block).join('\n')
+  const [file = '', number] = page.split('#')
+  return number === undefined ? blocksOf(file).join('\n') : blocksOf(file)[Number(number) - 1]!
 }
 
 /** Pages whose program is meant to print something. `orders` gets a record before each run, with a total of 7. */
 export const PRINTS: Readonly<Record<string, RegExp>> = {
-  'README.md': /pack 2 × mill/,
   'docs/testing.md': /^12$/m,
+  'README.md#1': /^ann has ordered 2 × mill$/m,
+  'README.md#2': /^mail to ann in attempt 2$/m,
+  'README.md#3': /^a millrace$/m,
   'docs/concepts/browser.md': /^hello$/m,
   'docs/concepts/results.md': /^packed mill\nreceipts \d \d audit\na mill costs 12$/m,
   'docs/concepts/job-fate.md':

@@ -265,7 +265,7 @@ describe('the package millrace', () => {
     it(`is installed from git by ${how}`, { timeout: 600_000 }, async () => {
       const other = projectOfTest()
       await install(other)
-      await runTwice('README.md', { project: other, node: process.execPath })
+      await runTwice('README.md#2', { project: other, node: process.execPath })
       expect(await run(other, 'npx', 'millrace', '--version')).toBe(`${BUILD_NAME}\n`)
       expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
     })
