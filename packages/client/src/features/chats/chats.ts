@@ -1,9 +1,7 @@
 /** The chats of one topic. Every route needs an owner, so that no route can be written without a decision on access. */
-import { checkNumber, checkOptions, MillraceError } from '@millrace/record'
+import { MillraceError } from '@millrace/record'
 import type { UIMessage } from 'ai'
-import type { Client } from '../../client.ts'
-import { type ChatsContext, type ChatsOptions, OwnerChats } from './owner-chats.ts'
-import { VALUES } from './stored-values.ts'
+import { type ChatsContext, OwnerChats } from './owner-chats.ts'
 
 /** Together with a chat's id and an answer's, this fits the name of a stream. */
 const FOLDER_LENGTH_MAX = 320
@@ -42,46 +40,4 @@ export class Chats<M extends UIMessage = UIMessage> {
   async finished(): Promise<void> {
     while (this.#running.size > 0) await Promise.allSettled(this.#running)
   }
-}
-
-/**
- * Stores the chats of the AI SDK's `useChat` in a topic, so that their answers survive reloads and deploys.
- *
- * @example
- * const chats = createChats(client)
- * const messages = await chats.of('user-7').messages('chat-1')
- * @param client an answer outlasts an outage of the cluster for its `appendTimeoutMs`
- * @throws INVALID_ARGUMENT naming the option
- */
-export function createChats<M extends UIMessage = UIMessage>(client: Client, options: ChatsOptions = {}): Chats<M> {
-  checkOptions('createChats()', options, ['topic', 'leaseMs', 'silenceMs', 'requestBytesMax', 'onError'])
-  const {
-    topic = 'chats',
-    leaseMs = 45_000,
-    silenceMs = 120_000,
-    requestBytesMax = 32 * 1_048_576,
-    onError = logError,
-  } = options
-  if (typeof client?.topic !== 'function')
-    throw new MillraceError('INVALID_ARGUMENT', 'client: must be the result of connect()')
-  if (typeof onError !== 'function') throw new MillraceError('INVALID_ARGUMENT', 'onError: must be a function')
-  return new Chats({
-    topic: client.topic(topic, { value: VALUES }),
-    leaseMs: checkNumber('leaseMs', leaseMs),
-    silenceMs: checkNumber('silenceMs', silenceMs),
-    requestBytesMax: checkNumber('requestBytesMax', requestBytesMax),
-    onError(error) {
-      try {
-        onError(error)
-      } catch (thrown) {
-        // Nobody awaits an answer, so this would end the process.
-        logError(thrown)
-      }
-    },
-  })
-}
-
-function logError(error: unknown): void {
-  // biome-ignore lint/suspicious/noConsole: a failed answer must show without any set-up.
-  console.error('millrace: an answer has failed:', error)
 }

@@ -1,7 +1,6 @@
 /** The routes for the chats of one owner. A chat is the streams `OWNER/CHAT/turns` and `OWNER/CHAT/ANSWER`. */
 import { checkOptions, MillraceError } from '@millrace/record'
 import { isDeepEqualData, type UIMessage } from 'ai'
-import type { Topic } from '../../topic.ts'
 import { AnswerReader, replayOf, withAnswer } from './answer-reader.ts'
 import { type Answer, AnswerWriter } from './answer-writer.ts'
 import { type ChatRequest, checkChatId, isChatId, Refusal, readChatRequest } from './chat-request.ts'
@@ -10,20 +9,6 @@ import { eventResponse } from './responses.ts'
 import type { ValueStream } from './stored-values.ts'
 import { TurnLog } from './turn-log.ts'
 
-/** Options of `createChats()`. */
-export interface ChatsOptions {
-  /** A topic with `keys`. Default `chats`. */
-  readonly topic?: string | undefined
-  /** Pages learn of a crashed server after this time, and an outage of the cluster may last this long. Default 45 s. */
-  readonly leaseMs?: number | undefined
-  /** An answer fails after this time without a chunk, so allow for your slowest tool. Default 2 minutes. */
-  readonly silenceMs?: number | undefined
-  /** A larger request is refused with 413. Default 32 MiB. */
-  readonly requestBytesMax?: number | undefined
-  /** Gets the errors of answers, which outlive their requests. Default `console.error`. */
-  readonly onError?: ((error: unknown) => void) | undefined
-}
-
 /** Options of `send()`. */
 export interface SendOptions {
   /** Keeps the server alive until the answer is stored: `after` of Next.js, or `waitUntil` of a serverless host. */
@@ -31,7 +16,8 @@ export interface SendOptions {
 }
 
 export interface ChatsContext extends Readonly<Record<'leaseMs' | 'silenceMs' | 'requestBytesMax', number>> {
-  readonly topic: Topic<unknown>
+  /** Returns a new handle for a stream of the topic. */
+  readonly stream: (name: string) => ValueStream
   readonly onError: (error: unknown) => void
   /** Registers work that `Chats.finished` waits for. */
   readonly track: <T>(work: Promise<T>) => Promise<T>
@@ -181,7 +167,7 @@ export class OwnerChats<M extends UIMessage = UIMessage> {
   }
 
   #stream(chatId: string, name: string): ValueStream {
-    return this.#context.topic.stream(`${this.#folder}/${chatId}/${name}`)
+    return this.#context.stream(`${this.#folder}/${chatId}/${name}`)
   }
 }
 
