@@ -137,7 +137,9 @@ export function refusalsOf(prompt: Prompt): string[] {
   const idsOf = (type: string): unknown[] =>
     parts.filter(part => part.type === type).map(({ toolCallId }) => toolCallId)
   const [calls, results] = [idsOf('tool-call'), idsOf('tool-result')]
-  const items = parts.flatMap(part => (part.providerOptions as { mock?: Part } | undefined)?.mock ?? [])
+  const items = parts
+    .map(part => (part.providerOptions as { mock?: Part } | undefined)?.mock)
+    .filter(item => item !== undefined)
   const assistant = prompt.flatMap(message => (message.role === 'assistant' ? [message.content] : []))
   return [
     ...(assistant.some(content => content.length === 0) ? ['an empty message'] : []),
