@@ -18,6 +18,8 @@ export interface AnswerCall<M extends UIMessage = UIMessage> {
   ) => Promise<ModelMessage[]>
   /** Pass it as `abortSignal`. It fires at Stop, at the next question, and when the answer cannot be stored. */
   readonly signal: AbortSignal
+  /** The argument of `chats.of()`. Tools must check their input against it, since the page can forge that. */
+  readonly owner: string
   /** The id of the chat. */
   readonly chatId: string
   /** The request's JSON, with the fields that the page has added. They are not validated. */
@@ -37,7 +39,8 @@ export const CHUNK_LENGTH_MAX: number = 16 * 1_048_576
 /** The model is not read while this many characters wait to be stored. */
 const QUEUED_LENGTH_MAX = 1_048_576
 
-export interface WriterOptions<M extends UIMessage> extends Pick<AnswerCall<M>, 'messages' | 'chatId' | 'body'> {
+export interface WriterOptions<M extends UIMessage>
+  extends Pick<AnswerCall<M>, 'messages' | 'owner' | 'chatId' | 'body'> {
   /** Holds the lease of the answer's stream. */
   readonly stream: ValueStream
   readonly answer: Answer<M>
@@ -82,11 +85,11 @@ export class AnswerWriter<M extends UIMessage> {
   }
 
   async #run(): Promise<void> {
-    const { answer, messages, chatId, body } = this.#options
+    const { answer, messages, owner, chatId, body } = this.#options
     const { signal } = this.#over
     signal.throwIfAborted()
     const prompt: AnswerCall<M>['prompt'] = options => promptOf(messages, options)
-    const chunks = await this.#inTime(answer({ messages, prompt, signal, chatId, body }))
+    const chunks = await this.#inTime(answer({ messages, prompt, signal, owner, chatId, body }))
     if (typeof chunks?.getReader !== 'function')
       throw new MillraceError('INVALID_ARGUMENT', 'answer: must return a stream, such as that of toUIMessageStream()')
     const reader = chunks.getReader()

@@ -33,7 +33,7 @@ export class Chats<M extends UIMessage = UIMessage> {
         'INVALID_ARGUMENT',
         `owner: must be the id of the signed-in user, with at most ${FOLDER_LENGTH_MAX} characters as a part of a URL`,
       )
-    return new OwnerChats(this.#context, folder)
+    return new OwnerChats(this.#context, owner)
   }
 
   /** Resolves when this process writes no answer. Await it at SIGTERM, before closing the client. */

@@ -32,12 +32,12 @@ const ATTEMPTS_MAX = 5
  */
 export class OwnerChats<M extends UIMessage = UIMessage> {
   readonly #context: ChatsContext
-  readonly #folder: string
+  readonly #owner: string
 
   /** Use `chats.of(owner)`. */
-  constructor(context: ChatsContext, folder: string) {
+  constructor(context: ChatsContext, owner: string) {
     this.#context = context
-    this.#folder = folder
+    this.#owner = owner
   }
 
   /**
@@ -125,7 +125,8 @@ export class OwnerChats<M extends UIMessage = UIMessage> {
       await stream.create({ leaseMs })
       if (!(await log.add(answerId, messages))) return undefined
       await this.#stop(chatId, before)
-      const written = track(new AnswerWriter({ stream, answer, messages, chatId, body, silenceMs, onError }).write())
+      const call = { messages, owner: this.#owner, chatId, body }
+      const written = track(new AnswerWriter({ ...call, stream, answer, silenceMs, onError }).write())
       isWriting = true
       waitUntil?.(written)
       return answerId
@@ -167,7 +168,7 @@ export class OwnerChats<M extends UIMessage = UIMessage> {
   }
 
   #stream(chatId: string, name: string): ValueStream {
-    return this.#context.stream(`${this.#folder}/${chatId}/${name}`)
+    return this.#context.stream(`${encodeURIComponent(this.#owner)}/${chatId}/${name}`)
   }
 }
 
