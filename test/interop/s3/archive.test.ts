@@ -61,8 +61,12 @@ test.for([false, true])('the moment before a deletion is restored; with kills: %
   }
   const nextCut = async (): Promise<void> => {
     const since = new Date().toISOString()
-    const series = async () => JSON.parse(await millrace('backup', 'list', address, '--json')).series
-    await expect.poll(async () => (await series()).some(({ to = '' }) => to > since)).toBe(true)
+    const check = async (): Promise<void> => {
+      const listed = await millrace('backup', 'list', address, '--json')
+      const hasCut = JSON.parse(listed).series.some(({ to = '' }) => to > since)
+      expect(hasCut, `no cut after ${since} in ${listed}${archiver.stderr}`).toBe(true)
+    }
+    await expect.poll(check).toBeUndefined()
   }
 
   const before = cluster.connect({ appendTimeoutMs: 120_000 })
