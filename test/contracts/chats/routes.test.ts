@@ -7,6 +7,7 @@ import * as web from '@millrace/client/web'
 import type { UIMessage, UIMessageChunk } from 'ai'
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../../../packages/broker/src/testing/memory-nodes.ts'
+import { StreamLeases } from '../../../packages/client/src/features/streams/stream-leases.ts'
 import { ChatPage, routesOf } from './chat-page.ts'
 
 const POLL = { timeout: 20_000 }
@@ -110,9 +111,9 @@ test.for([
   [400, 'not JSON', post(0, { body: null })],
   [400, 'id of a chat', post(null)],
   [400, 'id of a chat', post({ id: '../a', messages: [QUESTION] })],
-  [400, 'valid "messages"', post({ id: 'bad' })],
-  [400, 'valid "messages"', post({ id: 'bad', messages: [] })],
-  [400, 'valid "messages"', post({ id: 'bad', message: { role: 'user', content: 'old' } })],
+  [400, '"message" needs an id', post({ id: 'bad' })],
+  [400, 'needs "messages"', post({ id: 'bad', messages: [] })],
+  [400, '"messages[1]" needs', post({ id: 'bad', messages: [QUESTION, { id: 'a', role: 'user', content: 'old' }] })],
   [413, 'limit of 1000 bytes', post({ id: 'bad', messages: [QUESTION], more: 'ü'.repeat(500) })],
   [415, 'application/json', post({ id: 'bad', messages: [QUESTION] }, { headers: { 'content-type': 'text/plain' } })],
 ] as const)('a bad request gets %d, "%s", and stores nothing', async ([status, text, request]) => {
@@ -158,14 +159,15 @@ test('an approved tool runs once, however many windows answer it, and its answer
   expect(await respond(first, true)).toEqual(['Refund', 'One moment. Done.'])
   await first.chat.sendMessage({ text: 'Thanks' })
   expect(await respond(agrees, true)).toEqual(['Refund', 'One moment. Done.'])
-  expect((await respond(denies, false)).at(-1)).toMatch(/^error: Another window has answered this already/)
+  expect((await respond(denies, false)).at(-1)).toMatch(/^error: This was answered already/)
   expect([calls.length, shown(await open(id))]).toEqual([3, ['Refund', 'One moment. Done.', 'Thanks', 'Welcome.']])
   expect(JSON.stringify(await calls[2]!.prompt()).match(/"tool-call"/g)).toHaveLength(1)
 })
 
 test('an approval whose answer has failed at once can be sent again', async () => {
   const { open, planned } = startServer()
-  planned.push(ASKS_TO_REFUND, [{ type: 'error', errorText: 'overloaded' }], REFUNDS)
+  const status = (data: number): UIMessageChunk => ({ type: 'data-status', id: 's', data })
+  planned.push([status(1), ...ASKS_TO_REFUND], [status(2), { type: 'error', errorText: 'overloaded' }], REFUNDS)
   const page = await open(newId())
   await page.chat.sendMessage({ text: 'Refund' })
   await page.chat.addToolApprovalResponse({ id: 'a', approved: true })
@@ -395,4 +397,97 @@ test('a chat whose beginning has left the log is refused as expired', async () =
   await expect.poll(async () => (await ann.resume(get(), 'old')).status, POLL).toBe(410)
   expect((await ann.send(post({ id: 'old', messages: [QUESTION] }), answer)).status).toBe(410)
   await expect(ann.messages('old')).rejects.toMatchObject({ code: 'STREAM_GONE' })
+})
+
+const tool = (toolCallId: string, state: string, fields: object = {}) => ({
+  type: 'tool-any',
+  toolCallId,
+  state,
+  input: {},
+  ...fields,
+})
+const approved = (id: string) => tool(id, 'approval-responded', { approval: { id, approved: true } })
+const done = (id: string, output: unknown) => tool(id, 'output-available', { output })
+const resultOf = (toolCallId: string): UIMessageChunk => ({ type: 'tool-output-available', toolCallId, output: 1 })
+
+test.for([
+  [
+    'a tool of the browser has failed there',
+    [done('b', 1), approved('c')],
+    [tool('b', 'output-error'), approved('c')],
+    409,
+    1,
+  ],
+  ['it has seen only the first result', [approved('b'), approved('c')], [done('b', 1), approved('c')], 409, 1],
+  ['a Stop has come before its tool', [approved('c'), approved('d')], [done('c', 1), approved('d')], 200, 2],
+  [
+    'it repeats a result with the key `constructor`',
+    [done('b', { constructor: {} })],
+    [done('b', { constructor: {} })],
+    200,
+    1,
+  ],
+] as const)('a page continues a message that was continued before; %s', async ([, first, second, status, runs]) => {
+  const { ann, answer, planned, calls } = startServer()
+  const id = newId()
+  planned.push([resultOf('c'), ...says('Done.')], [])
+  const send = (parts: readonly object[]) =>
+    ann.send(post({ id, messages: [QUESTION, { id: 'a', role: 'assistant', parts }] }), answer)
+  await (await send(first)).text()
+  const response = await send(second)
+  await response.text()
+  expect([response.status, calls.length]).toEqual([status, runs])
+})
+
+test('a chat goes on after a tool of the browser has returned undefined', async () => {
+  const { open, planned, calls } = startServer()
+  planned.push([{ type: 'tool-input-available', toolCallId: 'c', toolName: 'scroll', input: {} }], says('Done.'))
+  const page = await open(newId())
+  await page.chat.sendMessage({ text: 'Scroll' })
+  await page.chat.addToolOutput({ tool: 'scroll', toolCallId: 'c', output: undefined })
+  await page.idle()
+  expect([shown(page), (await calls[1]!.prompt()).at(-1)?.role]).toEqual([['Scroll', 'Done.'], 'tool'])
+})
+
+test('a question that is submitted again after an error gets a new answer', async () => {
+  const { open, planned } = startServer()
+  planned.push([...says('Half'), { type: 'error', errorText: 'overloaded' }], says('Whole.'))
+  const page = await open(newId())
+  await page.chat.sendMessage({ text: 'Why?' })
+  await page.chat.sendMessage({ text: 'Why?', messageId: page.chat.messages[0]!.id })
+  expect(shown(page)).toEqual(['Why?', 'Whole.'])
+})
+
+test('a chunk that does not fit the earlier ones leaves the chat readable', async () => {
+  const { open, planned } = startServer()
+  const id = newId()
+  planned.push([...says('Half'), word('after its end')])
+  await (await open(id)).chat.sendMessage({ text: 'Why?' })
+  expect(shown(await open(id))).toEqual(['Why?', 'Half'])
+})
+
+test('a continuation stores only the new parts of its message', async () => {
+  const { ann, answer, planned, client } = startServer()
+  const id = newId()
+  const parts: object[] = []
+  const messages = [QUESTION, { id: 'a', role: 'assistant', parts }]
+  for (let round = 0; round < 10; round++) {
+    parts.push(done(`c${round}`, 'x'.repeat(10_000)))
+    planned.push([])
+    await (await ann.send(post({ id, messages }), answer)).text()
+  }
+  expect(await ann.messages(id)).toEqual(messages)
+  const { bytes } = await client.topic('chats', { value: json() }).stream(`ann/${id}/turns`).describe()
+  expect(bytes).toBeLessThan(110_000)
+})
+
+test('an answer whose lease has expired is logged', async () => {
+  const { open, failures, chats, call } = startServer({ leaseMs: 1_000 })
+  const renewals = vi.spyOn(StreamLeases.prototype, 'add').mockImplementation(() => {})
+  onTestFinished(() => renewals.mockRestore())
+  const page = await open(newId())
+  await page.chat.sendMessage({ text: 'Why?' })
+  ;(await call(0)).say(...BEGIN)
+  await chats.finished()
+  expect([shown(page), failures]).toMatchObject([['Why?', `error: ${INTERRUPTED}`], [{ code: 'STREAM_CLOSED' }]])
 })

@@ -45,7 +45,7 @@ export const CHATS: readonly Mutant[] = [
   {
     name: 'approval-is-carried-out-again',
     description: 'a stale window runs an approved tool a second time',
-    edits: [{ file: `${CHAT}/repeated-request.ts`, from: 'log.turns.findLast(', to: 'log.turns.slice(-1).findLast(' }],
+    edits: [{ file: `${CHAT}/repeated-request.ts`, from: 'log.turns.filter(', to: 'log.turns.slice(-1).filter(' }],
     test: [ROUTES, 'an approved tool runs once'],
   },
 ]

@@ -1,9 +1,8 @@
 /** Reads a stored answer as the chunks that `useChat` expects. */
 import { MillraceError } from '@millrace/record'
-import { readUIMessageStream, type UIMessage, type UIMessageChunk } from 'ai'
+import { createUIMessageStream, type UIMessage, type UIMessageChunk } from 'ai'
 import { END } from './answer-writer.ts'
 import { chunksOfMessage } from './message-chunks.ts'
-import { readableOf } from './responses.ts'
 import { ValueReader, type ValueStream } from './stored-values.ts'
 
 /** The reason `interrupted` keeps `useChat` from sending the results of tools, which would continue the answer. */
@@ -68,14 +67,33 @@ export async function withAnswer(
   messages: readonly UIMessage[],
   chunks: readonly UIMessageChunk[],
 ): Promise<UIMessage[]> {
+  // A page shows the start of a step only with the next change.
+  const shown = chunks.slice(0, chunks.findLastIndex(changesMessage) + 1)
+  if (shown.length === 0) return [...messages]
   const last = messages.at(-1)!
   const isContinued = last.role === 'assistant'
   let answer: UIMessage | undefined
-  const stream = readableOf(() => chunks)
-  for await (answer of readUIMessageStream({ stream, ...(isContinued && { message: structuredClone(last) }) }));
+  // `readUIMessageStream` would copy the message for each chunk.
+  await createUIMessageStream({
+    originalMessages: [last],
+    execute({ writer }) {
+      for (const chunk of shown) writer.write(chunk)
+    },
+    onEnd({ responseMessage }) {
+      answer = responseMessage
+    },
+  })
+    .pipeTo(new WritableStream())
+    // A page also keeps what it has, if a chunk does not fit the earlier ones.
+    .catch(() => {})
   if (answer === undefined) return [...messages]
   // The AI SDK leaves undefined properties, which a page's messages have lost in JSON.
   return [...(isContinued ? messages.slice(0, -1) : messages), JSON.parse(JSON.stringify(answer))]
+}
+
+function changesMessage(chunk: UIMessageChunk): boolean {
+  if (chunk.type === 'finish') return chunk.messageMetadata != null
+  return !['start-step', 'finish-step', 'abort', 'error'].includes(chunk.type)
 }
 
 function joined(before: UIMessageChunk | undefined, chunk: UIMessageChunk): UIMessageChunk | undefined {

@@ -77,7 +77,7 @@ export class AnswerWriter<M extends UIMessage> {
       await stream.close([JSON.stringify(END)])
     } catch (error) {
       this.#over.abort(error)
-      if (!isStopped(error)) onError(error)
+      if (!(await isStopped(stream, error))) onError(error)
     } finally {
       stream.signal.removeEventListener('abort', stop)
       await stream[Symbol.asyncDispose]()
@@ -165,7 +165,12 @@ export class AnswerWriter<M extends UIMessage> {
   }
 }
 
-/** Stop closes the stream, and an erasure removes it. */
-function isStopped(error: unknown): boolean {
-  return error instanceof MillraceError && (error.code === 'STREAM_CLOSED' || error.code === 'UNKNOWN_STREAM')
+/** Stop closes the stream, and an erasure removes it. A lease that has expired closes it too, but is a failure. */
+async function isStopped(stream: ValueStream, error: unknown): Promise<boolean> {
+  if (!(error instanceof MillraceError)) return false
+  if (error.code !== 'STREAM_CLOSED') return error.code === 'UNKNOWN_STREAM'
+  return await stream.describe().then(
+    ({ abandoned }) => !abandoned,
+    (later: unknown) => later instanceof MillraceError && later.code === 'UNKNOWN_STREAM',
+  )
 }

@@ -1,5 +1,5 @@
 /** Reads and checks the requests of `useChat`. */
-import { safeValidateUIMessages, type UIMessage } from 'ai'
+import type { UIMessage } from 'ai'
 
 /** A request that is refused. Its message becomes the response, which `useChat` shows as its error. */
 export class Refusal extends Error {
@@ -16,7 +16,8 @@ export interface ChatRequest {
   /** The whole chat if `isWhole`, and otherwise one message. Never empty. */
   readonly messages: readonly UIMessage[]
   readonly isWhole: boolean
-  readonly regenerates: boolean
+  /** Whether the user regenerates an answer, or submits a question that the chat has. */
+  readonly asksAgain: boolean
   readonly body: Readonly<Record<string, unknown>>
 }
 
@@ -39,18 +40,29 @@ export async function readChatRequest(request: Request, bytesMax: number): Promi
     throw new Refusal(415, 'The content type must be application/json.')
   const body = parse(await readText(request, bytesMax))
   const isWhole = body.messages !== undefined
-  const messages = isWhole ? body.messages : [body.message]
   const chatId = checkChatId(body.id)
-  // The result of the validation is not used, since it lacks the fields that this version of the AI SDK does not know.
-  if (!(await safeValidateUIMessages({ messages })).success)
-    throw new Refusal(400, 'The request needs valid "messages", or one "message".')
-  return {
-    chatId,
-    messages: messages as UIMessage[],
-    isWhole,
-    regenerates: body.trigger === 'regenerate-message',
-    body,
-  }
+  const given = isWhole ? body.messages : [body.message]
+  if (!Array.isArray(given) || given.length === 0)
+    throw new Refusal(400, 'The request needs "messages", or one "message".')
+  const invalid = given.findIndex(message => !isMessage(message))
+  if (invalid >= 0)
+    throw new Refusal(
+      400,
+      `"${isWhole ? `messages[${invalid}]` : 'message'}" needs an id, a role, and parts that have a type.`,
+    )
+  const messages: readonly UIMessage[] = given
+  const { role, id } = messages.at(-1)!
+  const asksAgain = body.trigger === 'regenerate-message' || (role === 'user' && body.messageId === id)
+  return { chatId, messages, isWhole, asksAgain, body }
+}
+
+/** `validateUIMessages` would refuse messages that `useChat` makes, such as after a tool has returned `undefined`. */
+function isMessage(message: Partial<Record<'id' | 'role' | 'parts', unknown>> | null | undefined): boolean {
+  const { id, role, parts } = message ?? {}
+  const hasRole = role === 'user' || role === 'assistant' || role === 'system'
+  return (
+    typeof id === 'string' && hasRole && Array.isArray(parts) && parts.every(part => typeof part?.type === 'string')
+  )
 }
 
 function parse(text: string): Readonly<Record<string, unknown>> {

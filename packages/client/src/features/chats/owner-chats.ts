@@ -1,11 +1,12 @@
 /** The routes for the chats of one owner. A chat is the streams `OWNER/CHAT/turns` and `OWNER/CHAT/ANSWER`. */
 import { checkOptions, MillraceError } from '@millrace/record'
-import { isDeepEqualData, type UIMessage } from 'ai'
+import type { UIMessage } from 'ai'
 import { AnswerReader, replayOf, withAnswer } from './answer-reader.ts'
 import { type Answer, AnswerWriter } from './answer-writer.ts'
 import { type ChatRequest, checkChatId, isChatId, Refusal, readChatRequest } from './chat-request.ts'
-import { earlierTurn, hasContent } from './repeated-request.ts'
+import { earlierTurns } from './repeated-request.ts'
 import { eventResponse } from './responses.ts'
+import { isSameJson } from './same-json.ts'
 import type { ValueStream } from './stored-values.ts'
 import { TurnLog } from './turn-log.ts'
 
@@ -113,7 +114,7 @@ export class OwnerChats<M extends UIMessage = UIMessage> {
     const messages = asked.isWhole
       ? (asked.messages as M[])
       : merged(await this.#messages(chatId, log), asked.messages[0] as M)
-    const repeated = asked.regenerates ? undefined : await this.#earlierAnswer(chatId, log, messages)
+    const repeated = asked.asksAgain ? undefined : await this.#earlierAnswer(chatId, log, messages)
     if (repeated !== undefined) return repeated
 
     const before = log.turns.at(-1)?.answer
@@ -137,12 +138,13 @@ export class OwnerChats<M extends UIMessage = UIMessage> {
 
   /** @throws Refusal if the same tools were answered in another way */
   async #earlierAnswer(chatId: string, log: TurnLog, messages: readonly M[]): Promise<string | undefined> {
-    const turn = earlierTurn(log, messages)
-    if (turn === undefined) return undefined
-    const isOver = !(await isOpen(this.#stream(chatId, turn.answer)))
-    if (isOver && !hasContent(await this.#reader(chatId, turn.answer).stored())) return undefined
-    if (isDeepEqualData(turn.last, messages.at(-1))) return turn.answer
-    throw new Refusal(409, 'Another window has answered this already. Please reload the chat.')
+    for (const turn of earlierTurns(log, messages)) {
+      const isOver = !(await isOpen(this.#stream(chatId, turn.answer)))
+      if (isOver && !(await this.#reader(chatId, turn.answer).stored()).some(turn.isEffect)) continue
+      if (isSameJson(turn.last, messages.at(-1))) return turn.answer
+      throw new Refusal(409, 'This was answered already, perhaps in another window. Please reload the chat.')
+    }
+    return undefined
   }
 
   async #messages(chatId: string, { turns, messages }: TurnLog): Promise<M[]> {

@@ -6,7 +6,8 @@
  * and all servers agree which.
  */
 import { MillraceError } from '@millrace/record'
-import { isDeepEqualData, type UIMessage } from 'ai'
+import type { UIMessage } from 'ai'
+import { isSameJson } from './same-json.ts'
 import { appendQueued, messagesOf, ValueReader, type ValueStream } from './stored-values.ts'
 
 interface StoredTurn {
@@ -15,6 +16,8 @@ interface StoredTurn {
   readonly base: string
   /** The number of that turn's messages which stay. */
   readonly kept: number
+  /** The first added message lacks this many parts, which are those of the message that it replaces. */
+  readonly keptParts: number
   readonly added: readonly UIMessage[]
 }
 
@@ -51,9 +54,12 @@ export class TurnLog {
 
   /** @returns false if another turn has come first */
   async add(answer: string, messages: readonly UIMessage[]): Promise<boolean> {
-    const changed = messages.findIndex((message, at) => !isDeepEqualData(message, this.messages[at]))
-    const kept = changed < 0 ? messages.length : changed
-    const turn: StoredTurn = { answer, base: this.#newestAnswer, kept, added: messages.slice(kept) }
+    const kept = sameAtStart(messages, this.messages)
+    const keptParts = sameAtStart(messages[kept]?.parts ?? [], this.messages[kept]?.parts ?? [])
+    const added = messages
+      .slice(kept)
+      .map((each, at) => (at === 0 ? { ...each, parts: each.parts.slice(keptParts) } : each))
+    const turn: StoredTurn = { answer, base: this.#newestAnswer, kept, keptParts, added }
     await appendQueued(this.#stream, [...messagesOf(JSON.stringify(turn))])
     await this.#catchUp()
     return this.turns.some(each => each.answer === answer)
@@ -72,10 +78,17 @@ export class TurnLog {
     for await (const turn of this.#reader.read({})) this.#apply(turn)
   }
 
-  #apply({ answer, base, kept, added }: StoredTurn): boolean {
+  #apply({ answer, base, kept, keptParts, added }: StoredTurn): boolean {
     if (base !== this.#newestAnswer) return false
-    this.messages = [...this.messages.slice(0, kept), ...added]
+    const parts = this.messages[kept]?.parts.slice(0, keptParts) ?? []
+    const whole = added.map((each, at) => (at === 0 ? { ...each, parts: [...parts, ...each.parts] } : each))
+    this.messages = [...this.messages.slice(0, kept), ...whole]
     this.turns.push({ answer, last: this.messages.at(-1)! })
     return true
   }
+}
+
+function sameAtStart(items: readonly unknown[], before: readonly unknown[]): number {
+  const changed = items.findIndex((item, at) => !isSameJson(item, before[at]))
+  return changed < 0 ? items.length : changed
 }
