@@ -6,7 +6,7 @@ import { startBroker } from '@millrace/broker'
 import { connect, json } from '@millrace/client'
 import { type Answer, createChats } from '@millrace/client/ai'
 import { generateId, streamText, toUIMessageStream, type UIMessage } from 'ai'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { model, scriptedAnswer } from '../../examples/chat/src/model.ts'
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../docs/concepts/chat.md'), 'utf8')
@@ -62,4 +62,23 @@ it('`onEnd` gets the stored messages, and a prefix erases a chat or a user', asy
   expect(await both()).toEqual([[], saved.get('b')])
   await topic.eraseAll({ prefix: 'ann%2Fb/' })
   expect(await both()).toEqual([[], []])
+})
+
+it('the transport sends one message, and the server adds the stored ones', async () => {
+  await using broker = await startBroker({ topics: TOPICS })
+  await using client = connect(broker)
+  const folder = mkdtempSync(join(import.meta.dirname, '.snippet-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'transport.js'), /^```js title="transport.js"\n(.*?)^```$/ms.exec(PAGE)![1]!)
+  const { transport } = await import(join(folder, 'transport.js'))
+  const answer = vi.fn<Answer>(() => new ReadableStream({ start: stream => stream.close() }))
+  const chats = createChats(client).of('ann')
+  using _fetch = vi
+    .spyOn(globalThis, 'fetch')
+    .mockImplementation((_, init) => chats.send(new Request(broker.url, init), answer))
+  for (const id of ['first', 'second']) {
+    const messages = [QUESTION, { ...QUESTION, id }]
+    await Array.fromAsync(await transport.sendMessages({ chatId: 'a', trigger: 'submit-message', messages }))
+  }
+  expect(answer.mock.lastCall![0].messages.map(({ id }) => id)).toEqual(['first', 'second'])
 })

@@ -396,7 +396,7 @@ test('a chat whose beginning has left the log is refused as expired', async () =
   expect((await fetch(`${nodes[0]!.url}/millrace.v1alpha1.TopicService/TrimPartition`, trim)).status).toBe(200)
   await expect.poll(async () => (await ann.resume(get(), 'old')).status, POLL).toBe(410)
   expect((await ann.send(post({ id: 'old', messages: [QUESTION] }), answer)).status).toBe(410)
-  await expect(ann.messages('old')).rejects.toMatchObject({ code: 'STREAM_GONE' })
+  expect(await ann.messages('old')).toEqual([])
 })
 
 const tool = (toolCallId: string, state: string, fields: object = {}) => ({
@@ -490,4 +490,27 @@ test('an answer whose lease has expired is logged', async () => {
   ;(await call(0)).say(...BEGIN)
   await chats.finished()
   expect([shown(page), failures]).toMatchObject([['Why?', `error: ${INTERRUPTED}`], [{ code: 'STREAM_CLOSED' }]])
+})
+
+test.for([false, true])(
+  'an approval that later questions have overtaken is refused; one message a request: %s',
+  async sendsOne => {
+    const { open, planned, calls } = startServer()
+    const id = newId()
+    planned.push(ASKS_TO_REFUND, says('Welcome.'))
+    const first = await open(id, sendsOne)
+    await first.chat.sendMessage({ text: 'Refund' })
+    const stale = await open(id, sendsOne)
+    await first.chat.sendMessage({ text: 'No, thanks' })
+    await stale.chat.addToolApprovalResponse({ id: 'a', approved: true })
+    await stale.idle()
+    expect([shown(stale).at(-1), calls.length]).toEqual([expect.stringMatching(/^error: This chat has changed/), 2])
+    expect(shown(await open(id))).toEqual(['Refund', 'One moment.', 'No, thanks', 'Welcome.'])
+  },
+)
+
+test('one message cannot continue an answer that is not stored', async () => {
+  const { ann, answer } = startServer()
+  const message = { id: 'a', role: 'assistant', parts: [approved('c')] }
+  expect((await ann.send(post({ id: newId(), message }), answer)).status).toBe(409)
 })

@@ -29,7 +29,7 @@ const ATTEMPTS_MAX = 5
 
 /**
  * The chats of one owner, who cannot name those of another. Routes answer a bad request with a status from 400 to 499, and
- * throw a `MillraceError` if the cluster fails or refuses.
+ * throw a `MillraceError` if the cluster fails or refuses. A chat's id has 1 to 128 letters, digits, hyphens or underscores.
  */
 export class OwnerChats<M extends UIMessage = UIMessage> {
   readonly #context: ChatsContext
@@ -86,12 +86,16 @@ export class OwnerChats<M extends UIMessage = UIMessage> {
   }
 
   /**
-   * The chat's messages for `useChat`, with the newest answer as far as it is stored. An unknown chat has none.
-   *
-   * @throws MillraceError STREAM_GONE if retention has removed the chat's beginning
+   * The chat's messages for `useChat`, with the newest answer as far as it is stored. An unknown chat has none. Neither has one
+   * whose beginning retention has removed: the routes then tell the page that it has expired.
    */
   async messages(chatId: string): Promise<M[]> {
-    return isChatId(chatId) ? await this.#messages(chatId, await this.#log(chatId)) : []
+    try {
+      return isChatId(chatId) ? await this.#messages(chatId, await this.#log(chatId)) : []
+    } catch (error) {
+      if (isExpiry(error)) return []
+      throw error
+    }
   }
 
   /** A route for `EventSource`, with which other windows see new questions. Its events are {@link messages}: now, and at each request. */
@@ -111,11 +115,12 @@ export class OwnerChats<M extends UIMessage = UIMessage> {
     const { leaseMs, silenceMs, onError, track } = this.#context
     const { chatId, body } = asked
     const log = await this.#log(chatId)
-    const messages = asked.isWhole
-      ? (asked.messages as M[])
-      : merged(await this.#messages(chatId, log), asked.messages[0] as M)
+    const stored = asked.isWhole ? log.messages : await this.#messages(chatId, log)
+    const messages = (asked.isWhole ? asked.messages : merged(stored, asked.messages[0]!)) as M[]
     const repeated = asked.asksAgain ? undefined : await this.#earlierAnswer(chatId, log, messages)
     if (repeated !== undefined) return repeated
+    if (isOutdated(asked, stored))
+      throw new Refusal(409, 'This chat has changed, perhaps in another window. Please reload it.')
 
     const before = log.turns.at(-1)?.answer
     const answerId = crypto.randomUUID()
@@ -175,9 +180,16 @@ export class OwnerChats<M extends UIMessage = UIMessage> {
 }
 
 /** A known message replaces its stored form and drops the later ones, as after an edit or a regeneration. */
-function merged<M extends UIMessage>(stored: readonly M[], message: M): M[] {
+function merged(stored: readonly UIMessage[], message: UIMessage): UIMessage[] {
   const at = stored.findIndex(({ id }) => id === message.id)
   return [...(at < 0 ? stored : stored.slice(0, at)), message]
+}
+
+/** Whether a request continues an answer that later messages have overtaken, or one of which a partial request lacks the context. */
+function isOutdated({ messages, isWhole }: ChatRequest, stored: readonly UIMessage[]): boolean {
+  const { role, id } = messages.at(-1)!
+  const at = stored.findIndex(message => message.id === id)
+  return role === 'assistant' && (at < 0 ? !isWhole : at < stored.length - 1)
 }
 
 async function isOpen(stream: ValueStream): Promise<boolean> {
@@ -195,8 +207,11 @@ async function withRefusals(respond: () => Promise<Response>): Promise<Response>
     return await respond()
   } catch (error) {
     if (error instanceof Refusal) return new Response(error.message, { status: error.status })
-    if (error instanceof MillraceError && error.code === 'STREAM_GONE')
-      return new Response('This chat has expired. Please begin a new one.', { status: 410 })
+    if (isExpiry(error)) return new Response('This chat has expired. Please begin a new one.', { status: 410 })
     throw error
   }
+}
+
+function isExpiry(error: unknown): boolean {
+  return error instanceof MillraceError && error.code === 'STREAM_GONE'
 }
