@@ -59,8 +59,10 @@ test.for([false, true])('the moment before a deletion is restored; with kills: %
     onTestFinished(() => started[Symbol.asyncDispose]())
     return started
   }
-  const nextCut = async (): Promise<void> => {
+  /** @param change is needed without the load, since an unchanged cluster gets a cut only every five minutes */
+  const nextCut = async (change?: () => Promise<unknown>): Promise<void> => {
     const since = new Date().toISOString()
+    await change?.()
     const check = async (): Promise<void> => {
       const listed = await millrace('backup', 'list', address, '--json')
       const hasCut = JSON.parse(listed).series.some(({ to = '' }) => to > since)
@@ -92,7 +94,7 @@ test.for([false, true])('the moment before a deletion is restored; with kills: %
   await load.stop()
   await before.close()
   await millrace('topics', 'delete', 'orders')
-  await nextCut()
+  await nextCut(() => millrace('topics', 'create', 'later'))
   archiver.process.kill('SIGTERM')
   expect(await archiver.ended).toMatchObject({
     exitCode: 0,
