@@ -13,8 +13,8 @@ const RATES_MS = 12_000
 const WIDTH = 1_120
 
 const PICTURES = [
-  { name: 'light', colorScheme: 'light', address: '#/', shows: 'Everything works.' },
-  { name: 'dark', colorScheme: 'dark', address: '#/', shows: 'Everything works.' },
+  { name: 'light', colorScheme: 'light', address: '#/groups', shows: 'Keeps up' },
+  { name: 'dark', colorScheme: 'dark', address: '#/groups', shows: 'Keeps up' },
   { name: 'stream', colorScheme: 'light', address: '#/topics/chats/streams?stream=c-1042/support', shows: 'noon' },
   { name: 'flow', colorScheme: 'light', address: '#/topics/reports/flows?flow=spring-range', shows: 'of 5,000' },
 ] as const
