@@ -11,5 +11,5 @@ export const LIMIT_MEANINGS: Readonly<Record<keyof typeof IDENTITY_LIMITS, strin
   bytesPerSecond: 'records, appended and read; 0 sets no limit',
   requestsPerSecond: 'requests; 0 sets no limit',
   connections: 'open connections; 0 sets no limit',
-  reads: 'open reads and members of consumer groups; 0 sets no limit',
+  reads: 'open reads and workers of consumer groups; 0 sets no limit',
 }
