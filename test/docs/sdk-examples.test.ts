@@ -9,6 +9,7 @@ const ROOT = join(import.meta.dirname, '../..')
 
 const IMPORTS = `
 import { connect, json, signStreamToken } from 'millrace'
+import { createChats } from 'millrace/ai'
 import { openTelemetry } from 'millrace/opentelemetry'
 import { startBroker } from 'millrace/testing'
 import { type Order, openScope } from '../sdk-example-scope.ts'
