@@ -26,8 +26,8 @@ import { FailureReasons, openRecordMessage, openRecords } from './open-records.t
 type Method = typeof GroupService.method.listOpenRecords
 
 const SIZE_DEFAULT = 100
-/** How long a page waits for a partition that is between two leaders. */
-const LEADER_WAIT_MS = 1_000
+/** How long a page waits for a partition that is between two leaders, or whose majority is slow to confirm its leader. */
+const LEADER_WAIT_MS = 3_000
 const RETRY_MS = 50
 /** Shorter than the time that a node waits for the answers of the others. */
 const CONFIRM_MS = 500

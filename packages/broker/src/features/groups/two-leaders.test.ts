@@ -37,6 +37,13 @@ test('a replaced leader adds nothing to a page', async () => {
   expect(page).toMatchObject({ records: { length: 3 }, partitions: [0], nodesMissing: [] })
 })
 
+test('a page is complete although a busy majority leaves three confirmations unanswered', async () => {
+  const barrier = vi.spyOn(nodes[0]!.topics.partition('jobs', 0)!.core, 'readBarrier')
+  for (let i = 0; i < 3; i++) barrier.mockReturnValueOnce(new Promise(() => {}))
+  const page = await nodes[1]!.context.call(GroupService.method.listOpenRecords, GROUP)
+  expect(page).toMatchObject({ records: { length: 3 }, partitions: [0], nodesMissing: [] })
+})
+
 test.for([{}, { size: 1, afterPartition: 0, afterOffset: 0n }])(
   'a partition that two leaders confirm is missing from page %#, and no job is listed twice',
   async paging => {
