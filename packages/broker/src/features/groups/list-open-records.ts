@@ -26,11 +26,14 @@ import { FailureReasons, openRecordMessage, openRecords } from './open-records.t
 type Method = typeof GroupService.method.listOpenRecords
 
 const SIZE_DEFAULT = 100
-/** How long a page waits for a partition that is between two leaders, or whose majority is slow to confirm its leader. */
-const LEADER_WAIT_MS = 3_000
+/**
+ * How long a page waits for a partition that is between two leaders. The last attempt must still end within the 3 s for
+ * which the SDK waits.
+ */
+const LEADER_WAIT_MS = 1_000
 const RETRY_MS = 50
 /** Shorter than the time that a node waits for the answers of the others. */
-const CONFIRM_MS = 500
+const CONFIRM_MS = 800
 
 /**
  * A page has `nodesMissing` unless it covers every partition that it spans. The first page spans all, for its reasons.

@@ -37,10 +37,10 @@ test('a replaced leader adds nothing to a page', async () => {
   expect(page).toMatchObject({ records: { length: 3 }, partitions: [0], nodesMissing: [] })
 })
 
-test('a page is complete although a busy majority leaves three confirmations unanswered', async () => {
+test('a page is complete although a busy majority is slow to confirm its leader', async () => {
   const barrier = vi.spyOn(nodes[0]!.topics.partition('jobs', 0)!.core, 'readBarrier')
-  for (let i = 0; i < 3; i++) barrier.mockReturnValueOnce(new Promise(() => {}))
-  const page = await nodes[1]!.context.call(GroupService.method.listOpenRecords, GROUP)
+  barrier.mockImplementation(() => new Promise(resolve => setTimeout(resolve, 700)))
+  const page = await nodes[0]!.context.call(GroupService.method.listOpenRecords, GROUP)
   expect(page).toMatchObject({ records: { length: 3 }, partitions: [0], nodesMissing: [] })
 })
 
