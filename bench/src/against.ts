@@ -17,7 +17,7 @@ const OPTIONS = {
 } as const
 const WARM_UP_TURNS = 2
 /**
- * Nodes and clients are replaced after this many turns. A process keeps its compiled code and its choice between direct
+ * Nodes and clients are replaced after this many turns, and for each workload, so that its peak memory is its own. A process keeps its compiled code and its choice between direct
  * and cached writes, so two starts of one package differ by more than two turns of one start.
  */
 const TURNS_PER_START = 3
@@ -63,7 +63,6 @@ async function measure(
       results.get(contender)!.push(await contender.turn(workload))
     }
   }
-  for (const contender of pair) await contender.ask({ workload, step: 'end' })
   return Array.from(results.values(), all => all.slice(WARM_UP_TURNS))
 }
 
@@ -73,12 +72,12 @@ async function compare({ commit, turns, workloads, port }: Plan, signal: AbortSi
   const results = workloads.map(workload => ({ workload, before: [] as Turn[], after: [] as Turn[] }))
   for (let first = 0; first < turns; first += TURNS_PER_START) {
     const end = Math.min(first + TURNS_PER_START, turns)
-    await using stack = new AsyncDisposableStack()
-    const pair: Contender[] = []
-    for (const [at, folder] of folders.entries())
-      pair.push(await Contender.start(folder, port + at * PORTS_APART, stack, signal))
     for (const { workload, before, after } of results) {
       print(`Turns ${first + 1} to ${end} of ${turns}: ${WORKLOADS[workload]!.title}`)
+      await using stack = new AsyncDisposableStack()
+      const pair: Contender[] = []
+      for (const [at, folder] of folders.entries())
+        pair.push(await Contender.start(folder, port + at * PORTS_APART, stack, signal))
       const [ofCommit = [], ofCheckout = []] = await measure(pair, workload, first, end, signal)
       before.push(...ofCommit)
       after.push(...ofCheckout)

@@ -7,9 +7,10 @@ export function percentile(samples: number[], share: number): number {
   return samples[Math.min(samples.length - 1, Math.floor(samples.length * share))] as number
 }
 
-/** The middle one of the samples. Sorts them in place. */
+/** The middle one of the samples, or the mean of the two middle ones. Sorts them in place. */
 export function median(samples: number[]): number {
-  return percentile(samples, 0.5)
+  const upper = percentile(samples, 0.5)
+  return samples.length % 2 === 0 ? (upper + (samples[samples.length / 2 - 1] ?? upper)) / 2 : upper
 }
 
 /** 0.21437 → "0.214", 4572.3 → "4,572" */

@@ -12,8 +12,8 @@ export interface ClientSetup {
 
 export interface ClientRequest {
   readonly workload: string
-  /** `begin` creates and fills the workload's topic, and `end` deletes it. */
-  readonly step: 'begin' | 'turn' | 'end'
+  /** `begin` creates and fills the workload's topic. */
+  readonly step: 'begin' | 'turn'
 }
 
 export interface TurnResult {
@@ -35,11 +35,8 @@ async function carryOut({ workload, step }: ClientRequest): Promise<TurnResult |
     const startedMs = performance.now()
     return { records: await turn(topic, { sdk, url }), ms: performance.now() - startedMs }
   }
-  if (step === 'end') await client.topics.delete(workload)
-  else {
-    await client.topics.create(workload, { partitions, retentionBytes: Math.floor(RETENTION_BYTES / partitions) })
-    await prepare?.(topic)
-  }
+  await client.topics.create(workload, { partitions, retentionBytes: Math.floor(RETENTION_BYTES / partitions) })
+  await prepare?.(topic)
   return undefined
 }
 

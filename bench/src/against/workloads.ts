@@ -1,5 +1,5 @@
 /** The workloads of `pnpm bench against`. They use only calls that every release since 3bb0e9b6 has. */
-import { randomBytes } from 'node:crypto'
+import { hash, randomBytes } from 'node:crypto'
 import type * as Sdk from '@millrace/client'
 
 type Topic = Sdk.Topic<Uint8Array>
@@ -27,7 +27,7 @@ const READ_RECORDS = 2_000_000
 const GROUP_RECORDS = 500_000
 const KEYS = 1_000
 const WORKERS = 16
-const WORKER_RECORDS = 100_000
+const WORKER_RECORDS = 800_000
 const MANY_PARTITIONS = 100
 const SHORT = randomBytes(100)
 const LONG = randomBytes(1_024)
@@ -51,15 +51,28 @@ function batchOf(value: Uint8Array, partition = 0): { value: Uint8Array; partiti
   return Array.from({ length: BATCH_RECORDS }, () => ({ value, partition }))
 }
 
-function filling(records: number, keys?: number): (topic: Topic) => Promise<void> {
+/** What record `n` has beside its value. */
+type Fields = (n: number) => Pick<Sdk.AppendInput<Uint8Array>, 'key' | 'id' | 'headers'>
+
+function keysInTurn(keys: number): Fields {
+  return n => ({ key: `key-${n % keys}` })
+}
+
+/** A hash gives both packages the same keys. */
+const randomKeys: Fields = n => ({ key: `key-${hash('sha1', String(n), 'buffer').readUInt32LE() % KEYS}` })
+
+const idsAndHeaders: Fields = n => ({
+  key: `key-${n % KEYS}`,
+  id: `job-${n}`,
+  headers: { tenant: `tenant-${n % KEYS}`, 'request-id': `request-${n}` },
+})
+
+function filling(records: number, fields?: Fields): (topic: Topic) => Promise<void> {
   return async topic => {
-    for (let first = 0; first < records; first += BATCH_RECORDS) {
-      const recordAt = (i: number) => ({
-        value: SHORT,
-        ...(keys !== undefined && { key: `key-${(first + i) % keys}` }),
-      })
-      await topic.appendMany(Array.from({ length: BATCH_RECORDS }, (_, i) => recordAt(i)))
-    }
+    for (let first = 0; first < records; first += BATCH_RECORDS)
+      await topic.appendMany(
+        Array.from({ length: BATCH_RECORDS }, (_, i) => ({ value: SHORT, ...fields?.(first + i) })),
+      )
   }
 }
 
@@ -74,24 +87,34 @@ async function read(topic: Topic): Promise<number> {
 async function work(
   topics: readonly Topic[],
   records: number,
-  options: { concurrency?: number } = {},
+  { isAsync = false, ...options }: { concurrency?: number; isAsync?: boolean } = {},
 ): Promise<number> {
   const group = randomBytes(8).toString('hex')
   const { promise: caughtUp, resolve } = Promise.withResolvers<void>()
   let handled = 0
-  const handle = (): void => {
+  const count = (): void => {
     if (++handled === records) resolve()
   }
+  const handle = isAsync ? async (): Promise<void> => count() : count
   const workers = topics.map(topic => topic.consume({ group }).run(handle, options))
   await Promise.race([caughtUp, ...workers.map(({ finished }) => finished)])
   await Promise.all(workers.map(worker => worker.stop()))
   return handled
 }
 
-async function workTogether({ name }: Topic, { sdk, url }: Target, records = WORKER_RECORDS): Promise<number> {
+async function workTogether({ name }: Topic, { sdk, url }: Target, records: number, isAsync: boolean): Promise<number> {
   await using clients = new AsyncDisposableStack()
   const topics = Array.from({ length: WORKERS }, () => clients.use(sdk.connect(url)).topic(name, { value: sdk.bytes }))
-  return await work(topics, records, { concurrency: 16 })
+  return await work(topics, records, { concurrency: 16, isAsync })
+}
+
+/** Several workers with asynchronous handlers, as most applications run them. */
+function jobs(title: string, fields: Fields): Workload {
+  return {
+    title,
+    prepare: filling(WORKER_RECORDS, fields),
+    turn: (topic, target) => workTogether(topic, target, WORKER_RECORDS, true),
+  }
 }
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
@@ -120,16 +143,18 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   keys: {
     title: 'one member, 1,000 keys',
-    prepare: filling(GROUP_RECORDS, KEYS),
+    prepare: filling(GROUP_RECORDS, keysInTurn(KEYS)),
     turn: topic => work([topic], GROUP_RECORDS),
   },
   // The leader's scan runs far ahead of so few keys.
   few: {
     title: '16 workers, 10 keys',
-    prepare: filling(GROUP_RECORDS, 10),
-    turn: (topic, target) => workTogether(topic, target, GROUP_RECORDS),
+    prepare: filling(GROUP_RECORDS, keysInTurn(10)),
+    turn: (topic, target) => workTogether(topic, target, GROUP_RECORDS, false),
   },
-  workers: { title: '16 workers, 1,000 keys', prepare: filling(WORKER_RECORDS, KEYS), turn: workTogether },
+  workers: jobs('16 workers, 1,000 keys', keysInTurn(KEYS)),
+  random: jobs('16 workers, 1,000 random keys', randomKeys),
+  fields: jobs('16 workers, 1,000 keys, ids and headers', idsAndHeaders),
   many: {
     title: 'append 1 KiB to 100 partitions, batches',
     partitions: MANY_PARTITIONS,
