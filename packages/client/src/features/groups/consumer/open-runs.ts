@@ -25,7 +25,7 @@ export class OpenRuns {
 
   delete(run: HandlerRun): void {
     this.#runs.delete(run)
-    this.#changed.notify()
+    if (this.isEmpty) this.#changed.notify()
   }
 
   /** Stops waiting for the handlers of a worker that has failed, and has thereby lost their records. */
