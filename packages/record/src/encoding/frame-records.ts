@@ -1,6 +1,7 @@
 /**
  * Maps the records of a frame to offsets and timestamps. A frame of the log has one record for each of its offsets. A *sparse* frame
- * holds the records that compaction has kept of a range, possibly none. Nodes never send sparse frames to clients.
+ * holds the records that compaction has kept of a range, possibly none. Of clients, only the members of consumer groups get
+ * sparse frames, which the leader packs for them.
  *
  * Layout: docs/internals/compaction.md.
  */

@@ -229,6 +229,7 @@ class MemberStream {
   readonly #group: ConsumerGroupInfo
   readonly #signal: AbortSignal
   readonly #budget: ReadBudget
+  readonly #acceptsSparse: boolean
   /** Memory reserved for the records of the response that is being built or sent. */
   #hold: Hold | undefined
   /** By partition. The one whose last turn is oldest comes first. */
@@ -253,7 +254,7 @@ class MemberStream {
     context: BrokerContext,
     topic: TopicInfo,
     group: ConsumerGroupInfo,
-    { member, info, handlers }: ConsumeRequest,
+    { member, info, handlers, acceptsSparseFrames }: ConsumeRequest,
     signal: AbortSignal,
     budget: ReadBudget,
   ) {
@@ -267,6 +268,7 @@ class MemberStream {
     this.#group = group
     this.#signal = signal
     this.#budget = budget
+    this.#acceptsSparse = acceptsSparseFrames
   }
 
   async *run(first: ConsumeRequest, incoming: AsyncIterator<ConsumeRequest>): AsyncGenerator<ConsumeResponse> {
@@ -523,7 +525,7 @@ class MemberStream {
       return inTime(link.host.endWithheld(this.#group, handOut, trimmed, compacted), [cutoff])
     }
     try {
-      yield* handedOutParts(link.partition, this.#group, handOut, end)
+      yield* handedOutParts(link.partition, this.#group, handOut, end, this.#acceptsSparse)
     } catch (error) {
       link.hasGap = true
       if (this.#links.get(number) !== link) return

@@ -6,6 +6,7 @@ import { HeldRecord } from './held-record.ts'
 
 /** The decoded batch that contains a handed-out record. */
 export interface StoredRun {
+  /** A record's offset minus its index in `columns`. */
   readonly baseOffset: number
   readonly columns: RecordColumns
   readonly timestamp: number
