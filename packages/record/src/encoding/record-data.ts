@@ -6,6 +6,7 @@ import { MillraceError } from '../base/errors.ts'
 import { LIMITS } from '../base/limits.ts'
 import { shownNumber } from '../base/number-ranges.ts'
 import { validateTopicName } from '../base/topic-name.ts'
+import { utf8Length } from './wire.ts'
 
 /** A record header: a name of up to `headerNameBytesMax` bytes, and any bytes as value. Names may repeat. */
 export interface RecordHeader {
@@ -71,7 +72,7 @@ export const ID_WINDOW_MS = 300_000
 export function checkRecordId(id: string): void {
   if (typeof id !== 'string' || id === '')
     throw new MillraceError('INVALID_ARGUMENT', `id: ${JSON.stringify(id)} is empty or not text`)
-  const bytes = id.length * 3 <= LIMITS.recordIdBytesMax ? 0 : utf8.encode(id).length
+  const bytes = utf8Length(id)
   if (bytes > LIMITS.recordIdBytesMax) throw tooLarge('id bytes', bytes, 'recordIdBytesMax')
 }
 
@@ -95,8 +96,6 @@ export const NO_HEADERS: readonly RecordHeader[] = []
 
 /** The latest time that `Date` supports, milliseconds since 1970. */
 export const CREATE_TIME_MAX = 8.64e15
-
-const utf8 = new TextEncoder()
 
 /** Creates the error for a record part or record set that exceeds a limit. */
 export function tooLarge(what: string, size: number, limit: keyof typeof LIMITS): MillraceError {
@@ -142,7 +141,7 @@ function checkHeaders(headers: readonly RecordHeader[]): number {
   if (headers.length > LIMITS.headersPerRecordMax) throw tooLarge('headers', headers.length, 'headersPerRecordMax')
   let bytes = 0
   for (const { name, value } of headers) {
-    const nameBytes = utf8.encode(name).length
+    const nameBytes = utf8Length(name)
     if (nameBytes > LIMITS.headerNameBytesMax) throw tooLarge('header name bytes', nameBytes, 'headerNameBytesMax')
     bytes += nameBytes + value.length
   }

@@ -18,7 +18,7 @@ import {
   type RecordInput,
   tooLarge,
 } from './record-data.ts'
-import { ByteSink, varintBytes, WireType, writeVarint, zigzag } from './wire.ts'
+import { ByteSink, utf8Length, varintBytes, WireType, writeVarint, zigzag } from './wire.ts'
 
 /** How to compress values. `zstd` is replaced by `none` if it does not make them smaller. */
 export type Compression = 'none' | 'zstd'
@@ -292,9 +292,8 @@ export class RecordSetBuilder {
     if (id === undefined && this.#ids.length === 0) return
     if (id !== undefined) this.#idWindowMs = Math.max(this.#idWindowMs, idWindowMs)
     if (this.#ids.length === 0) this.#ids.zeros(this.#count)
-    const text = utf8.encode(id ?? '')
-    this.#ids.varint(text.length)
-    this.#ids.append(text)
+    this.#ids.varint(utf8Length(id ?? ''))
+    this.#ids.text(id ?? '')
   }
 
   #appendDueTime(time: number | undefined): void {
@@ -433,11 +432,15 @@ const utf8 = new TextEncoder()
 
 /** Encodes one entry of `ValueBlock.headers` (field 3): a message with name (1), value (2) and is_null (3). */
 function appendHeader(sink: ByteSink, { name, value, isNull }: RecordHeader): void {
-  const text = utf8.encode(name)
-  const length = fieldBytes(text.length) + fieldBytes(value.length) + (isNull === true ? 2 : 0)
+  const nameBytes = utf8Length(name)
+  const length = fieldBytes(nameBytes) + fieldBytes(value.length) + (isNull === true ? 2 : 0)
   sink.varint((3 << 3) | WireType.bytes)
   sink.varint(length)
-  appendBytes(sink, 1, text)
+  if (nameBytes > 0) {
+    sink.varint((1 << 3) | WireType.bytes)
+    sink.varint(nameBytes)
+    sink.text(name)
+  }
   appendBytes(sink, 2, value)
   if (isNull !== true) return
   sink.varint((3 << 3) | WireType.varint)

@@ -102,6 +102,12 @@ export class ByteSink {
   }
 }
 
+/** The number of bytes that {@link ByteSink.text} writes. Unlike `TextEncoder.encode`, it allocates nothing for ASCII. */
+export function utf8Length(text: string): number {
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 0x7f) return encoder.encode(text).length
+  return text.length
+}
+
 /**
  * Copies ASCII text into `target`.
  * @returns the number of bytes, or −1 if the text is not ASCII
