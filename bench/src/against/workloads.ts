@@ -51,7 +51,7 @@ function batchOf(value: Uint8Array, partition = 0): { value: Uint8Array; partiti
   return Array.from({ length: BATCH_RECORDS }, () => ({ value, partition }))
 }
 
-/** What record `n` has beside its value. */
+/** Returns the key, id and headers of record `n`. */
 type Fields = (n: number) => Pick<Sdk.AppendInput<Uint8Array>, 'key' | 'id' | 'headers'>
 
 function keysInTurn(keys: number): Fields {

@@ -27,7 +27,7 @@ afterAll(async () => {
 /** A user who asks, and approves most tools. `page` is replaced by a reload. */
 class User {
   page: ChatPage
-  /** What the page has shown after each question. */
+  /** The page's messages after each question. */
   readonly shown: unknown[] = []
   /** Resolves when the page's resume has begun. */
   reloaded: Promise<unknown> = Promise.resolve()

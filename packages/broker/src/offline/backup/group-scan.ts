@@ -47,7 +47,7 @@ export interface GroupExtent {
 export interface BackupDamage {
   /** Path relative to the backup. */
   readonly file: string
-  /** What is wrong with the file, as text for people. */
+  /** A readable description of the damage. */
   readonly what: string
 }
 

@@ -67,7 +67,7 @@ export type SurvivingGroup = {
 )
 
 export interface Survivor {
-  /** What the survivor has of each Raft group, starting with the catalogue. */
+  /** The survivor's state of each Raft group, starting with the catalogue. */
   readonly groups: readonly SurvivingGroup[]
   /** Nodes of the cluster other than this one. */
   readonly otherNodes: readonly number[]
