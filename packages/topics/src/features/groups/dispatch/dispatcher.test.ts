@@ -5,7 +5,7 @@ import type { GroupChange } from '../state/consumer-change.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-limits.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { LowestFirst } from './lowest-first.ts'
+import { LowestFirst } from '../tables/lowest-first.ts'
 
 const RECORDS = CONSUMER_LIMITS.offsetsAheadMax + 2_000
 /** Does not divide the limit: the last records in reach come together with others that are not. */

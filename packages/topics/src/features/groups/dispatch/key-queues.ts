@@ -24,7 +24,7 @@ import { firstRefusal } from './hand-out-rules.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { QueuedKey, Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
-import { PendingOffsets } from './pending-offsets.ts'
+import { PendingOffsets } from '../tables/pending-offsets.ts'
 
 /** Sentinel used in place of a key hash for keyless records, which are exempt from per-key limits. */
 export const NO_KEY = 0

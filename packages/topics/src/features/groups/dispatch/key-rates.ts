@@ -5,7 +5,7 @@
  * only until then, so rarely used keys cost nothing.
  */
 import { burstOf } from './hand-out-rate.ts'
-import { LowestFirst, type QueuedItem } from './lowest-first.ts'
+import { LowestFirst, type QueuedItem } from '../tables/lowest-first.ts'
 
 /**
  * A key's rate state is kept at least until this many other keys were handed out. At most twice as many keys are kept.

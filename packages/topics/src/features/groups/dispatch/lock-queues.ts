@@ -13,7 +13,7 @@ import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
 import { dequeue, type Lock, type QueuedKey, type Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
-import { PendingOffsets } from './pending-offsets.ts'
+import { PendingOffsets } from '../tables/pending-offsets.ts'
 
 export class LockQueues {
   readonly #locks = new KeyHashMap<Lock>()

@@ -1,7 +1,7 @@
 /** The state of one key lock in `LockQueues`. */
 import { NO_LOCK } from '../tables/consumer-limits.ts'
-import type { QueuedItem } from './lowest-first.ts'
-import type { PendingOffsets } from './pending-offsets.ts'
+import type { QueuedItem } from '../tables/lowest-first.ts'
+import type { PendingOffsets } from '../tables/pending-offsets.ts'
 
 export interface Lock {
   readonly pending: PendingOffsets

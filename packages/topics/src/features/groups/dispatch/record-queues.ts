@@ -15,7 +15,7 @@ import { KeyQueues, type KeyQueuesOptions } from './key-queues.ts'
 import type { KeyRates } from './key-rates.ts'
 import { LockQueues } from './lock-queues.ts'
 import { lockOf, type Ready } from './locks.ts'
-import type { PendingOffsets } from './pending-offsets.ts'
+import type { PendingOffsets } from '../tables/pending-offsets.ts'
 
 interface QueueParts {
   readonly ready: Fifo<Ready>
