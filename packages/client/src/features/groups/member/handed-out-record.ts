@@ -1,4 +1,5 @@
 /** A {@link HeldRecord} with its decoded data, and the promise of its confirmed settlement. */
+
 import { MillraceError } from '@millrace/record'
 import type { RecordColumns } from '../../../reader/received-record.ts'
 import type { JobResults } from '../../results/job-results.ts'

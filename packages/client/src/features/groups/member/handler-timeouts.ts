@@ -27,7 +27,8 @@ export class HandlerTimeouts<H> {
   }
 
   end(handler: H): void {
-    this.#begunMs.delete(handler)
+    // Even an empty map would compute the handler's hash.
+    if (this.#begunMs.size > 0) this.#begunMs.delete(handler)
   }
 
   /** Cancels all pending handler timeouts. */

@@ -1,4 +1,5 @@
 /** A member's bookkeeping for one record: its state, key and settlement. `HandedOutRecord` adds the record's data. */
+import { NO_SLOT } from '../../../base/slot-table.ts'
 import type { AddressedSet } from '../../results/record-placement.ts'
 
 /** A message that announces to the leader which records are about to start. */
@@ -45,6 +46,8 @@ export class HeldRecord {
   /** The outcome reported to the leader. */
   outcome: HandledAs | undefined = undefined
   details: SettleDetails | undefined = undefined
+  /** The record's slot in `Pace` while its asynchronous handler runs. */
+  paceSlot: number = NO_SLOT
 
   constructor(fence: number, offset: number, lock: number, attempt: number) {
     this.fence = fence

@@ -1,13 +1,17 @@
 import { expect, test } from 'vitest'
+import { NO_SLOT } from '../../../base/slot-table.ts'
 import { Pace } from './pace.ts'
+
+const newRecord = () => ({ paceSlot: NO_SLOT })
 
 /** Handles so many records one after the other, from 1,000 ms on. @returns when that is over */
 function handle(pace: Pace, count: number, ms: number, from = 1_000): number {
   let nowMs = from
   for (let i = 0; i < count; i++) {
-    pace.begin(i, nowMs)
+    const record = newRecord()
+    pace.begin(record, nowMs)
     nowMs += ms
-    pace.end(i, nowMs)
+    pace.end(record, nowMs)
   }
   return nowMs
 }
@@ -22,16 +26,16 @@ test('as many records are fetched ahead as the handlers finish', () => {
 test('a handler that takes longer than the ones before it counts as slow while it runs', () => {
   const pace = new Pace(2)
   const nowMs = handle(pace, 10_000, 0.1)
-  pace.begin('slow', nowMs)
+  pace.begin(newRecord(), nowMs)
   expect(pace.ahead(nowMs + 50)).toBe(1_002)
-  pace.begin('slow, too', nowMs)
+  pace.begin(newRecord(), nowMs)
   expect([pace.ahead(nowMs + 50), pace.ahead(nowMs + 5_000)]).toEqual([4, 0])
 })
 
 test('what is not begun soon goes back', () => {
   const pace = new Pace(1)
   const nowMs = handle(pace, 20, 10)
-  pace.begin('slow', nowMs)
+  pace.begin(newRecord(), nowMs)
   expect([10, 41].map(ahead => pace.excess(ahead, nowMs))).toEqual([0, 31])
   expect([100, 401].map(ms => pace.excess(1, nowMs + ms))).toEqual([0, 1])
 })
@@ -39,7 +43,7 @@ test('what is not begun soon goes back', () => {
 test('the leader hears at once of all records that quick handlers begin soon', () => {
   const pace = new Pace(4)
   const nowMs = handle(pace, 100, 1)
-  pace.begin('next', nowMs)
+  pace.begin(newRecord(), nowMs)
   expect([pace.burst, pace.isQuick(nowMs)]).toEqual([8, true])
   expect(pace.isQuick(nowMs + 500)).toBe(false)
   handle(pace, 100, 3, nowMs)
@@ -55,4 +59,16 @@ test.each([
   const pace = new Pace(handlers)
   pace.handled(ms, 1_000)
   expect(pace.burst).toBe(burst)
+})
+
+test('a record that has ended, or never began, does not end the handler that has its slot now', () => {
+  const pace = new Pace(1)
+  const nowMs = handle(pace, 200, 1)
+  const ended = newRecord()
+  pace.begin(ended, nowMs)
+  pace.end(ended, nowMs + 1)
+  pace.begin(newRecord(), nowMs + 1)
+  pace.end(ended, nowMs + 2)
+  pace.end(newRecord(), nowMs + 2)
+  expect(pace.isQuick(nowMs + 500)).toBe(false)
 })

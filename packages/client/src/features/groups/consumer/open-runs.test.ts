@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest'
+import { HandlerRun } from './current-handler.ts'
+import { OpenRuns } from './open-runs.ts'
+
+test('a run that is deleted twice, or in another client, leaves the run that has its slot there', () => {
+  const [runs, others] = [new OpenRuns(), new OpenRuns()]
+  const [timedOut, next, foreign] = [new HandlerRun({}), new HandlerRun({}), new HandlerRun({})]
+  runs.add(timedOut)
+  runs.delete(timedOut)
+  runs.add(next)
+  others.add(foreign)
+  runs.delete(timedOut)
+  runs.delete(foreign)
+  expect([runs.isEmpty, others.isEmpty]).toEqual([false, false])
+  runs.deleteWorker(next.worker)
+  expect(runs.isEmpty).toBe(true)
+})
