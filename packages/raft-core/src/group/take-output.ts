@@ -33,7 +33,8 @@ export function takeOutput<P>(s: GroupState<P>): Output<P> {
   const soft = softChanged(s) ? { role: s.role, leader: s.leader } : undefined
   if (soft !== undefined) s.lastSoft = soft
   const output: Output<P> = {
-    messages: s.messages,
+    // A replaced array would keep its entries until a full collection (docs/decisions/0015-young-buffers.md).
+    messages: s.messages.splice(0),
     fetch: s.fetches,
     reads: s.readStates,
     ...(append && { append }),
@@ -41,7 +42,6 @@ export function takeOutput<P>(s: GroupState<P>): Output<P> {
     ...(soft && { soft }),
     ...(s.snapshotWanted && { snapshotWanted: true }),
   }
-  s.messages = []
   s.fetches = []
   s.readStates = []
   s.snapshotWanted = false

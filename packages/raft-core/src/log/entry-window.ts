@@ -54,7 +54,8 @@ export class EntryWindow<P> {
 
   /** Drops all in-memory log entries; the next entry will have index `first`. */
   restart(first: LogIndex): void {
-    this.#items = []
+    // A replaced array would keep its entries until a full collection (docs/decisions/0015-young-buffers.md).
+    this.#items.length = 0
     this.#head = 0
     this.#first = first
     this.#bytes = 0
@@ -103,7 +104,7 @@ export class EntryWindow<P> {
   /** Compacts the array once at least half of it is unused, which is amortized constant work per entry. */
   #shrink(): void {
     if (this.#head > 0 && this.#head * 2 >= this.#items.length) {
-      this.#items = this.#items.slice(this.#head)
+      this.#items.splice(0, this.#head)
       this.#head = 0
     }
   }

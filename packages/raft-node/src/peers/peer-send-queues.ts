@@ -71,8 +71,8 @@ function isCommitUpdate({ message }: GroupMessage): boolean {
 }
 
 function send(transport: Transport, node: number, queue: PeerQueue): void {
-  const { messages } = queue
-  queue.messages = []
+  // A replaced array would keep its frames until a full collection (docs/decisions/0015-young-buffers.md).
+  const messages = queue.messages.splice(0)
   queue.urgent = false
   queue.growing = undefined
   transport.send(node, messages)

@@ -1,6 +1,9 @@
 /**
  * Queues one replica's work for its next turn: peer messages, responses released by completed writes, fetch results,
  * other inputs, and ticks. Refuses messages for another replica, or from a node that does not host their sender.
+ *
+ * The queues are emptied in place, because a replaced array would keep its frames until a full collection
+ * (docs/decisions/0015-young-buffers.md).
  */
 import { type AppendRequest, type Input, type Message, NONE } from '@millrace/raft-core'
 import { type Frame, framePayload } from '@millrace/record'
@@ -68,15 +71,11 @@ export class GroupInbox {
   }
 
   takeReleased(): readonly Responses[] {
-    const taken = this.#released
-    if (taken.length > 0) this.#released = []
-    return taken
+    return this.#released.splice(0)
   }
 
   takeInputs(): readonly Input<EntryPayload>[] {
-    const taken = this.#inputs
-    if (taken.length > 0) this.#inputs = []
-    return taken
+    return this.#inputs.splice(0)
   }
 
   takeTicks(): number {
@@ -130,13 +129,8 @@ export class GroupInbox {
   }
 
   #takeMessages(): readonly Message<Frame>[] {
-    if (this.#messages.length <= MESSAGES_PER_TURN_MAX) {
-      const all = this.#messages
-      if (all.length > 0) this.#messages = []
-      return all
-    }
     const taken = this.#messages.splice(0, MESSAGES_PER_TURN_MAX)
-    this.#replica.requestTurn()
+    if (this.#messages.length > 0) this.#replica.requestTurn()
     return taken
   }
 
