@@ -1,27 +1,24 @@
 /**
- * Forces a minor GC whenever buffer memory has grown by 24 MiB. V8 would wait for about 64 MiB, which the allocator
+ * Forces a minor GC whenever buffer memory has grown by some megabytes. V8 would wait for about 64 MiB, which the allocator
  * never returns (docs/decisions/0015-young-buffers.md). Use it only in a process dedicated to a node or a backup.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { setTimeout } from '@millrace/record/real-timers'
 
-/**
- * Buffer growth that forces a minor GC. With less, buffers of in-flight appends would survive two minor GCs and be
- * promoted.
- */
-const GROWTH_BYTES_MAX = 24 * 1_048_576
+const MIB = 1_048_576
 const INTERVAL_MS_MIN = 10
 
 const LIMITS = {
-  node: { intervalMsMax: 320, survivorBytesMax: Number.POSITIVE_INFINITY },
+  // With less growth between minor GCs, buffers of in-flight appends would survive two of them and be promoted.
+  node: { growthBytesMax: 32 * MIB, intervalMsMax: 320, survivorBytesMax: Number.POSITIVE_INFINITY },
   // A backup gets its data in bursts, and its small heap makes a full collection cheap.
-  backup: { intervalMsMax: 20, survivorBytesMax: 32 * 1_048_576 },
+  backup: { growthBytesMax: 24 * MIB, intervalMsMax: 20, survivorBytesMax: 32 * MIB },
 } as const
 
 export function sweepYoungBuffers(kind: 'node' | 'backup'): void {
   // The polling interval backs off while buffer memory hardly changes. Growth that survives minor GCs forces a full one.
-  const { intervalMsMax, survivorBytesMax } = LIMITS[kind]
+  const { growthBytesMax, intervalMsMax, survivorBytesMax } = LIMITS[kind]
   // After a burst, V8 would allocate writes and messages as old objects, which keep their buffers until a full collection.
   setFlagsFromString('--no-allocation-site-pretenuring')
   setFlagsFromString('--expose-gc')
@@ -34,7 +31,7 @@ export function sweepYoungBuffers(kind: 'node' | 'backup'): void {
     const growth = bytes - lastBytes
     lastBytes = bytes
     grownBytes = growth < 0 ? 0 : grownBytes + growth
-    if (grownBytes >= GROWTH_BYTES_MAX) {
+    if (grownBytes >= growthBytesMax) {
       collect({ type: 'minor' })
       grownBytes = 0
       if (getHeapStatistics().external_memory > liveBytes + survivorBytesMax) {
@@ -42,7 +39,7 @@ export function sweepYoungBuffers(kind: 'node' | 'backup'): void {
         liveBytes = getHeapStatistics().external_memory
       }
     }
-    const isFast = Math.abs(growth) > GROWTH_BYTES_MAX / 4
+    const isFast = Math.abs(growth) > growthBytesMax / 4
     const nextMs = isFast ? INTERVAL_MS_MIN : Math.min(2 * waitedMs, intervalMsMax)
     setTimeout(() => check(nextMs), nextMs).unref()
   }
