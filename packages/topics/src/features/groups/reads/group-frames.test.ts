@@ -26,3 +26,17 @@ test('frames are read again if a fold finishes during the read', async () => {
   const { frame } = await opening
   expect(frame).toBe((await replica.read.mock.results[1]!.value).frames[0])
 })
+
+test('members that miss the same frames share one read', async () => {
+  const { replica, frames } = partition()
+  const opened = await Promise.all([0, 5, 15, 25].map(offset => frames.open(offset)))
+  expect(opened.map(({ frame }) => frame.header.baseOffset)).toEqual([0, 0, 10, 25])
+  expect(replica.read.mock.calls.map(([offset]) => offset)).toEqual([0, 25])
+})
+
+test('a member that has waited for a failed read reads for itself', async () => {
+  const { replica, frames } = partition()
+  replica.read.mockRejectedValueOnce(new Error('removed'))
+  const results = await Promise.allSettled([frames.open(0), frames.open(5)])
+  expect(results.map(({ status }) => status)).toEqual(['rejected', 'fulfilled'])
+})

@@ -6,13 +6,21 @@ import type { Frame } from '@millrace/record'
 import type { GroupsReplica } from './groups-replica.ts'
 import { OpenedFrame, RecentFrames } from './recent-frames.ts'
 
-/** Bytes of frames that are read at a time. */
-const READ_BYTES = 262_144
+/**
+ * Bytes of frames that are read at a time. Each read takes a few turns of the event loop, so on a busy leader a reader
+ * that needs a few records of very many frames would fall behind with short reads.
+ */
+const READ_BYTES = { oneFrame: 1, short: 262_144, long: 1_048_576 } as const
+export type ReadLength = keyof typeof READ_BYTES
+/** A read probably covers an offset that is at most this far after its start. */
+const COVERED_OFFSETS = 4_096
 /** One cache serves all instances, so that its memory does not grow with the number of partitions. */
 const RECENT = new RecentFrames()
 
 export class GroupFrames {
   readonly #replica: Pick<GroupsReplica, 'read' | 'compactedBelow'>
+  /** The reads for hand-outs that are in flight, by first offset. They never reject. */
+  readonly #opening = new Map<number, Promise<unknown>>()
 
   constructor(replica: Pick<GroupsReplica, 'read' | 'compactedBelow'>) {
     this.#replica = replica
@@ -22,11 +30,11 @@ export class GroupFrames {
    * Reads consecutive frames, from the one that contains `offset`.
    * @throws MillraceError if the partition cannot be read
    */
-  async read(offset: number, isCached = true, bytesMax: number = READ_BYTES): Promise<readonly Frame[]> {
+  async read(offset: number, isCached = true, length: ReadLength = 'short'): Promise<readonly Frame[]> {
     const { compactedBelow } = this.#replica
-    const { frames } = await this.#replica.read(offset, bytesMax)
+    const { frames } = await this.#replica.read(offset, READ_BYTES[length])
     // Read again if a fold finished meanwhile: the frames may predate it.
-    if (compactedBelow !== this.#replica.compactedBelow) return await this.read(offset, isCached, bytesMax)
+    if (compactedBelow !== this.#replica.compactedBelow) return await this.read(offset, isCached, length)
     if (isCached) RECENT.add(this.#replica, frames)
     return frames
   }
@@ -37,12 +45,22 @@ export class GroupFrames {
   }
 
   /**
-   * Reads the frame that contains `offset`.
-   * @param isAlone whether the frames after it are probably not needed
+   * Reads the frame that contains `offset`. Members that miss the same frames share a read, since their copies would push
+   * other frames out of the cache.
+   *
    * @throws MillraceError if the partition cannot be read
    */
-  async open(offset: number, isAlone = false): Promise<OpenedFrame> {
-    const frames = await this.read(offset, true, isAlone ? 1 : READ_BYTES)
+  async open(offset: number, length: ReadLength = 'short'): Promise<OpenedFrame> {
+    const [, near] = [...this.#opening].find(([from]) => from <= offset && offset < from + COVERED_OFFSETS) ?? []
+    if (near !== undefined) {
+      await near
+      const opened = this.cached(offset)
+      if (opened !== undefined) return opened
+    }
+    const reading = this.read(offset, true, length)
+    // Whoever waits for a read that fails makes a read of its own, and so gets the error too.
+    if (length !== 'oneFrame') this.#opening.set(offset, Promise.allSettled([reading]))
+    const frames = await reading.finally(() => this.#opening.delete(offset))
     return this.cached(offset) ?? new OpenedFrame(frames[0]!)
   }
 
