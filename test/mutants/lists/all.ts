@@ -34,6 +34,7 @@ import { RESULTS } from './results.ts'
 import { SCHEDULES } from './schedules.ts'
 import { STREAMS } from './streams.ts'
 import { TABLE } from './table.ts'
+import { WORKER_SHARES } from './worker-shares.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...ELECTION,
@@ -48,6 +49,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVED_KEYS,
   ...KEY_LIMITS,
   ...BLOCKED_KEYS,
+  ...WORKER_SHARES,
   ...DEAD_LETTERS,
   ...ARCHIVES,
   ...CHATS,

@@ -77,7 +77,10 @@ export class OneMemberGroup {
       while (this.canRead && keyQueues?.unknownAt !== undefined)
         keyQueues.learned(this.removed.has(keyQueues.unknownAt) ? undefined : keys[keyQueues.unknownAt])
       while (leader.needsDeferred) dispatcher.scan.addDeferred(this.settings.order === 'key')
-      while (dispatcher.needsRecords(leader.members.room + 1) && dispatcher.scan.position < keys.length) {
+      while (
+        dispatcher.needsRecords(leader.members.room + 1, leader.members) &&
+        dispatcher.scan.position < keys.length
+      ) {
         const some = keys.slice(dispatcher.scan.position, dispatcher.scan.position + 256)
         dispatcher.scan.add(
           this.settings.order === 'none' ? some.map(() => NO_LOCK) : some,

@@ -154,7 +154,7 @@ export class GroupLeader {
 
   /** Whether the members' credit calls for deferred records that are not queued yet. */
   get needsDeferred(): boolean {
-    return this.#dispatcher.scan.isInTable && this.#dispatcher.needsRecords(this.members.room + 1)
+    return this.#dispatcher.scan.isInTable && this.#dispatcher.needsRecords(this.members.room + 1, this.members)
   }
 
   /** Whether the window has moved in the last seconds. */
@@ -240,7 +240,7 @@ export class GroupLeader {
     const gone = members.lost(dispatcher)
     const unlocks = this.#cancelLocks.due(members.nowMs, gone, takeBacks.queued, offset => inFlight.unlocks(offset))
     const lost = lostMembers(gone, state, inFlight, results)
-    const settled = settlements.ends(settings)
+    const settled = settlements.otherEnds(settings)
     const ends = [...settled, ...lostEnds(lost, state, dispatcher.held, settings.deathsMax), ...takeBacks.ends()]
     const returning = this.#handOuts.returnedLocks(ends)
     this.#recalls.ofPostponedKeys(dispatcher.queues.keys)
@@ -250,7 +250,7 @@ export class GroupLeader {
     const holdsKey = settled.some(end => end.holdsKey || end.pauses !== undefined)
     const isAllowed = !results.stopsHandOuts && mayHandOut && !holdsKey && !inFlight.holdsKey
     const starts = this.#handOuts.plan(isAllowed, settings, inFlight.withReturning(returning))
-    if (dispatcher.behind.takeRefused()) this.commitNow()
+    if (dispatcher.takeRefused()) this.commitNow()
     const { hasSkipped, isBlocked } = dispatcher.scan
     const interruptsSearch = starts.length === 0 && members.room > 0 && hasSkipped && isBlocked
     this.#scheduleSkipped()
@@ -259,6 +259,8 @@ export class GroupLeader {
     const isDue = isDeferring || hasResults || lost.size + unlocks.size > 0 || this.#hasDueRequests
     if (starts.length === 0 && !(inFlight.isEmpty && isDue)) return undefined
 
+    // Completed records are listed only now, because most calls propose nothing.
+    ends.unshift(...settlements.doneEnds())
     const jobs = results.take()
     // Put completed jobs first, because returning a record for redelivery also revokes the later records of its key.
     if (jobs.length > 0) ends.unshift(...jobs.map(endWithResults))

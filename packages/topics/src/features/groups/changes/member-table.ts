@@ -330,6 +330,12 @@ export class MemberTable {
       })
   }
 
+  /** The connected members, with or without credit. A polling member reports no handlers. */
+  *connected(): Generator<Pick<MemberCapacity, 'member' | 'handlers'>> {
+    for (const [member, { connection, leaseMs, credit }] of this.#members)
+      if (connection === 'open') yield { member, handlers: (leaseMs === 0 && credit.handlers) || undefined }
+  }
+
   /** Removes and returns the queued messages, in order. */
   takeMessages(): readonly { readonly member: number; readonly message: MemberMessage }[] {
     return this.#messages.splice(0)

@@ -162,10 +162,15 @@ export class SettlementQueue {
     return this.#parts.state.handOuts.get(fence)?.records.has(offset) === true
   }
 
-  /** The ends of hand-outs that the queued settlements ask for. Those with results are not among them. */
-  ends(settings: PartitionSettings): HandOutEnd[] {
+  /** The ends of the completed records. Those with results are not among them. */
+  doneEnds(): HandOutEnd[] {
+    return this.#queued.doneEnds(this.#parts.state)
+  }
+
+  /** The ends that the other queued settlements ask for. */
+  otherEnds(settings: PartitionSettings): HandOutEnd[] {
     const { state, dispatcher, latePauses, random } = this.#parts
-    return this.#queued.ends(state, (one, record, offset) => ({
+    return this.#queued.otherEnds(state, (one, record, offset) => ({
       ...endOf(one, record, settings, random),
       ...(settings.storesKeys === true && { key: dispatcher().queues.keys?.keyOf(offset) }),
       ...(one.pauses !== undefined && !latePauses.isLate(one.pauses, one.fence) && { pauses: one.pauses }),

@@ -94,8 +94,11 @@ export class Settlements {
       for (const [offset, settlement] of others) this.add(offset, settlement)
   }
 
-  /** @param endOf decides the outcome of a record that was not completed */
-  ends(
+  /**
+   * The ends other than `done`, which must follow those of {@link doneEnds}.
+   * @param endOf decides the outcome of a record that was not completed
+   */
+  otherEnds(
     state: Pick<ConsumerGroupState, 'handOuts'>,
     endOf: (settlement: Settlement, record: OpenRecord, offset: number) => RecordEnd,
   ): HandOutEnd[] {
@@ -115,10 +118,10 @@ export class Settlements {
     const ends = [...others.values()]
     for (const { offsets } of ends) offsets.sort((a, b) => a - b)
     ends.sort((a, b) => rank(a) - rank(b) || b.offsets[0]! - a.offsets[0]!)
-    return [...this.#doneEnds(state), ...ends]
+    return ends
   }
 
-  #doneEnds(state: Pick<ConsumerGroupState, 'handOuts'>): HandOutEnd[] {
+  doneEnds(state: Pick<ConsumerGroupState, 'handOuts'>): HandOutEnd[] {
     const ends: HandOutEnd[] = []
     for (const [fence, { offsets }] of this.#done) {
       const records = state.handOuts.get(fence)?.records

@@ -4,8 +4,8 @@ import type { ChangeEffect } from '../state/change-effect.ts'
 import type { GroupChange } from '../state/consumer-change.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-limits.ts'
-import { Dispatcher } from './dispatcher.ts'
 import { LowestFirst } from '../tables/lowest-first.ts'
+import { Dispatcher } from './dispatcher.ts'
 
 const RECORDS = CONSUMER_LIMITS.offsetsAheadMax + 2_000
 /** Does not divide the limit: the last records in reach come together with others that are not. */
@@ -25,7 +25,7 @@ test('while one record takes long, those too far ahead of it wait, and none of t
   const newest = new Map<number, number>()
   const work = (): void => {
     for (;;) {
-      while (dispatcher.needsRecords(MEMBER.room) && dispatcher.scan.position < RECORDS)
+      while (dispatcher.needsRecords(MEMBER.room, { connected: () => [MEMBER] }) && dispatcher.scan.position < RECORDS)
         dispatcher.scan.add(locks.slice(dispatcher.scan.position, dispatcher.scan.position + SCANNED))
       const starts = dispatcher.plan([MEMBER], new Set(), Number.POSITIVE_INFINITY)
       if (starts.length === 0) return
@@ -62,7 +62,10 @@ test('members of a group that is far behind go through the log together', () => 
   const queues = members.map((): { readonly fence: number; readonly offset: number }[] => [])
   let spread = 0
   while (state.cursor < records) {
-    while (dispatcher.needsRecords(MEMBER.room * members.length) && dispatcher.scan.position < records)
+    while (
+      dispatcher.needsRecords(MEMBER.room * members.length, { connected: () => members }) &&
+      dispatcher.scan.position < records
+    )
       dispatcher.scan.add(locks.subarray(dispatcher.scan.position, dispatcher.scan.position + SCANNED))
     for (const handOut of apply({ starts: dispatcher.plan(members, new Set(), 3) }).started)
       for (const offset of handOut.records.offsets()) {

@@ -2,10 +2,11 @@
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { FailureShare } from './failure-share.ts'
-import type { Holders, MemberCapacity } from './holders.ts'
+import type { Holders } from './holders.ts'
 import type { KeyPauses } from './key-pauses.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Lock } from './locks.ts'
+import type { MemberShare } from './member-shares.ts'
 import type { MovedKeys } from './moved-keys.ts'
 import type { QueuedBehind } from './queued-behind.ts'
 
@@ -56,7 +57,7 @@ export interface LimitedKey {
 }
 
 /** A member in one round of hand-outs. */
-export interface Taker extends MemberCapacity {
+export interface Taker extends MemberShare {
   /** The records that the member has got in this round. */
   readonly offsets: number[]
   readonly round: PlanRound
@@ -68,6 +69,8 @@ export interface PlanRound {
   readonly deathsMax: number
   /** The key locks of the records that pending changes return for redelivery. */
   readonly returning: ReadonlySet<number>
+  /** Records below this offset are far behind those of the other keys. */
+  readonly lateBelow: number
 }
 
 export interface RuleParts {

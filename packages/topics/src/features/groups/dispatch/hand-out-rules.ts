@@ -9,6 +9,7 @@
  * | `keyOrder`, `earlierRecords`, `postponedKey`, `concurrency` | They only compare counters. The end of the record that is in the way offers the key again |
  * | `rate` | A refusal sets a timer for the key, which would be in vain while a rule above holds it |
  * | `queuedBehind` | A refusal hastens the member's settlements, which would be in vain while the rate holds the key |
+ * | `slowHolder` | It only compares offsets. The key is offered to all members when its held records have ended |
  * | `oldestFirst` | An overtaken key is asked again at once, so it must not hide a block above, nor be remembered by a rule below |
  * | `failureShare` | A refusal is remembered and counted as lag, so it must be the real reason |
  * | `movedKey` | The last rule about the key: a refusal queries other partitions, and their permission excludes them from the key |
@@ -18,8 +19,8 @@
  * hand-out, because the queue may be stale. A record without a key is checked only then.
  *
  * What stops a whole group comes before the rules: `GroupLeader.nextChange` waits for exclusive changes, the outbox and
- * postponed keys in flight, and `HandOutPlanner` for a pause, a stop and the group's rate. distribute.ts then divides the
- * members' credit. run-shortcut.ts is the only path around the rules.
+ * postponed keys in flight, and `HandOutPlanner` for a pause, a stop and the group's rate. member-shares.ts and
+ * distribute.ts then divide the records among the members. run-shortcut.ts is the only path around the rules.
  *
  * A new rule that blocks keys needs:
  * - its state in `RuleParts`, and a call of `RecordQueues.offerAgain` when a key may continue;
@@ -44,6 +45,7 @@ export function firstRefusal(candidate: Candidate, parts: RuleParts): HandOutRef
     concurrency(candidate) ??
     rate(candidate, parts) ??
     queuedBehind(candidate, parts) ??
+    slowHolder(candidate) ??
     oldestFirst(candidate) ??
     failureShare(candidate, parts) ??
     movedKey(candidate, parts) ??
@@ -99,6 +101,11 @@ function rate({ key, count }: Candidate, { rates }: RuleParts): HandOutRefusal |
 /** Under a rate, few records wait in a member. The key is offered again when the member has none of them left. */
 function queuedBehind({ ordered, queuedAt }: Candidate, { behind }: RuleParts): HandOutRefusal | undefined {
   return queuedAt === undefined || behind.allows(ordered!.held) ? undefined : 'blocked'
+}
+
+/** A slow member does not keep a key that has fallen behind, so that a faster one can take it over. */
+function slowHolder({ offset, taker, queuedAt }: Candidate): HandOutRefusal | undefined {
+  return queuedAt !== undefined && taker!.isSlow && offset < taker!.round.lateBelow ? 'blocked' : undefined
 }
 
 /**

@@ -7,8 +7,8 @@
  */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { KeyId } from '../tables/paused-keys.ts'
-import type { Holdings } from './holdings.ts'
 import { PendingOffsets } from '../tables/pending-offsets.ts'
+import type { Holdings } from './holdings.ts'
 
 /** The queues of all keys, by hash. */
 export interface QueuesByKey {

@@ -13,6 +13,7 @@
  * that erasure, compaction or retention has removed may have had any key, so it counts against the concurrency of all.
  */
 import { Fifo, invariants } from '@millrace/record'
+import { PendingOffsets } from '../tables/pending-offsets.ts'
 import {
   type HandOutRefusal,
   type LimitedKey,
@@ -24,7 +25,6 @@ import { firstRefusal } from './hand-out-rules.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { QueuedKey, Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
-import { PendingOffsets } from '../tables/pending-offsets.ts'
 
 /** Sentinel used in place of a key hash for keyless records, which are exempt from per-key limits. */
 export const NO_KEY = 0

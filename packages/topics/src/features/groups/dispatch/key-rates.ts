@@ -4,8 +4,9 @@
  * A key earns one token per interval, up to its burst. Only the time at which its bucket is full again is stored, and
  * only until then, so rarely used keys cost nothing.
  */
-import { burstOf } from './hand-out-rate.ts'
+
 import { LowestFirst, type QueuedItem } from '../tables/lowest-first.ts'
+import { burstOf } from './hand-out-rate.ts'
 
 /**
  * A key's rate state is kept at least until this many other keys were handed out. At most twice as many keys are kept.

@@ -7,13 +7,13 @@
  */
 import { type Fifo, invariants, KeyHashMap } from '@millrace/record'
 import { NO_LOCK } from '../tables/consumer-limits.ts'
+import { PendingOffsets } from '../tables/pending-offsets.ts'
 import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from './hand-out-candidate.ts'
 import { firstRefusal, wasTried } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
 import { dequeue, type Lock, type QueuedKey, type Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
-import { PendingOffsets } from '../tables/pending-offsets.ts'
 
 export class LockQueues {
   readonly #locks = new KeyHashMap<Lock>()
@@ -49,6 +49,11 @@ export class LockQueues {
   /** Number of the key lock's queued records. */
   lengthOf(lock: number): number {
     return this.#locks.get(lock)?.pending.length ?? 0
+  }
+
+  /** The first of the key lock's queued records, which may have been settled meanwhile. */
+  firstOf(lock: number): number | undefined {
+    return this.#locks.get(lock)?.pending.first
   }
 
   /** Whether more records of this key lock are queued behind the ones that a member holds. */

@@ -6,6 +6,7 @@
  */
 import type { Fifo } from '@millrace/record'
 import { NO_LOCK } from '../tables/consumer-limits.ts'
+import type { PendingOffsets } from '../tables/pending-offsets.ts'
 import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from './hand-out-candidate.ts'
 import { firstRefusal } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
@@ -15,7 +16,7 @@ import { KeyQueues, type KeyQueuesOptions } from './key-queues.ts'
 import type { KeyRates } from './key-rates.ts'
 import { LockQueues } from './lock-queues.ts'
 import { lockOf, type Ready } from './locks.ts'
-import type { PendingOffsets } from '../tables/pending-offsets.ts'
+import { leadOffsets } from './scan-demand.ts'
 
 interface QueueParts {
   readonly ready: Fifo<Ready>
@@ -58,6 +59,12 @@ export class RecordQueues implements QueuesByKey {
     return this.#ready.length + (this.#keys?.resumed ?? 0)
   }
 
+  /** In an ordered group, the offset that the first item of the ready queue stands for.  */
+  get firstReady(): number | undefined {
+    const ready = this.#ready.first
+    return ready === undefined || lockOf(ready) === NO_LOCK ? ready : this.locks.firstOf(lockOf(ready))
+  }
+
   /** Starts to queue the records of an unordered group by key. */
   openKeys(open: Pick<KeyQueuesOptions, 'held' | 'postponing' | 'countsWithoutKey'>): KeyQueues {
     const isOpen = (offset: number): boolean => this.#held.isOpen(offset)
@@ -96,12 +103,14 @@ export class RecordQueues implements QueuesByKey {
   }
 
   /**
-   * Gives the taker the first ready record that the rules allow, or else the next one of a key that it holds.
+   * Gives the taker the first ready record that the rules allow, or else the next one of a key that it holds. A taker that
+   * has its share of the keys tries its own first.
    * @returns false if there is none
    */
   takeOne(taker: Taker): boolean {
     // Return early at the limit on open records, or every ready record would be examined and refused.
     if (this.#rules.roomForNew() <= 0 && this.#rules.state.listed.size === 0) return false
+    if (this.#prefersOwn(taker) && this.#takeOwn(taker)) return true
     let refused: Ready[] | undefined
     let ready: Ready | undefined
     let next: number | HandOutRefusal = 'blocked'
@@ -118,9 +127,7 @@ export class RecordQueues implements QueuesByKey {
       this.#give(next, lockOf(ready!), taker)
       return true
     }
-    const own = this.locks.nextOfOwn(taker)
-    if (own !== undefined) this.#give(own.offset, own.lock, taker)
-    return own !== undefined
+    return this.#takeOwn(taker)
   }
 
   /** Counts a record as held by the member. @param deaths how many members were lost while holding it */
@@ -128,6 +135,25 @@ export class RecordQueues implements QueuesByKey {
     this.#held.add(offset, lock, this.#rates.perSecond > 0 ? nowMs : undefined)
     this.locks.hold(offset, lock, member)
     if (deaths > 0) this.#holders.suspect(member, offset, deaths, nowMs)
+  }
+
+  /**
+   * A ready key waits for a member that is below its share, but not until it falls behind. A member that is late takes
+   * half of its share, so that each of its keys gets more records and catches up.
+   */
+  #prefersOwn({ member, keysMax, handlers = 0, round }: Taker): boolean {
+    const ready = this.#ready.first
+    if (ready === undefined || lockOf(ready) === NO_LOCK) return false
+    const own = this.#holders.firstQueued(member)
+    if (own === undefined) return false
+    const keys = Math.max(handlers, own < round.lateBelow ? keysMax / 2 : keysMax)
+    return this.#holders.parallelismOf(member) >= keys && own < (this.firstReady ?? 0) + leadOffsets()
+  }
+
+  #takeOwn(taker: Taker): boolean {
+    const own = this.locks.nextOfOwn(taker)
+    if (own !== undefined) this.#give(own.offset, own.lock, taker)
+    return own !== undefined
   }
 
   #pendingOf(key: number): readonly PendingOffsets[] {

@@ -41,7 +41,7 @@ function handOuts(seed: number): unknown[] {
       handlers: 4,
     }))
     const { scan } = dispatcher
-    while (dispatcher.needsRecords(200) && scan.position < RECORDS)
+    while (dispatcher.needsRecords(200, { connected: () => [] }) && scan.position < RECORDS)
       scan.add(locks.slice(scan.position, scan.position + 50))
     const starts = dispatcher.plan(members, new Set(), 3, 1 + below(200))
     seen.push(starts, dispatcher.roomForNew, dispatcher.hasReady)

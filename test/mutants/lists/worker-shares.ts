@@ -1,0 +1,62 @@
+/** Defects in how the members of a consumer group share a backlog. */
+import type { Edit } from '../planting/defect.ts'
+import type { Mutant } from './mutant.ts'
+
+const GROUPS = 'topics/features/groups'
+const SHARES = `${GROUPS}/dispatch/member-shares.ts`
+const DEMAND = `${GROUPS}/dispatch/scan-demand.ts`
+
+function mutant(name: string, description: string, edit: Edit, title: string): Mutant {
+  return { name, description, edits: [edit], test: [`${GROUPS}/changes/worker-shares.test.ts`, title] }
+}
+
+export const WORKER_SHARES: readonly Mutant[] = [
+  mutant(
+    'members-have-no-quota',
+    'slow members with much credit take all the room for open records',
+    { file: SHARES, from: 'credit > supply.room ?', to: 'false ?' },
+    'does not take the room of the others',
+  ),
+  mutant(
+    'quota-is-refilled-at-once',
+    'each settlement causes a small hand-out',
+    { file: SHARES, from: 'held <= quota / 2', to: 'held < quota' },
+    'few, large hand-outs',
+  ),
+  mutant(
+    'idle-members-have-a-quota',
+    'the holder of a hot key is held to an equal share',
+    { file: SHARES, from: 'readyCount > 0 ||', to: 'true ||' },
+    'is not held to an equal share',
+  ),
+  mutant(
+    'keys-are-not-shared',
+    'members drift apart in the log',
+    { file: `${GROUPS}/dispatch/record-queues.ts`, from: 'this.#prefersOwn(taker) &&', to: 'false &&' },
+    'stays near the scan',
+  ),
+  mutant(
+    'slow-member-keeps-its-keys',
+    'a slow member works through the whole backlog of its keys',
+    { file: SHARES, from: 'const SLOW_FACTOR = 4', to: 'const SLOW_FACTOR = 1e9' },
+    'passes on the keys',
+  ),
+  mutant(
+    'scan-always-runs-ahead',
+    'a healthy backlog is read twice and deferred',
+    { file: DEMAND, from: 'return spare < 0', to: 'return true' },
+    'stays near the scan',
+  ),
+  mutant(
+    'scan-ignores-idle-handlers',
+    'a record waits behind hot keys although handlers are idle',
+    { file: DEMAND, from: 'holders.parallelismOf(member) : 0', to: 'handlers : 0' },
+    'does not wait for it',
+  ),
+  mutant(
+    'scan-is-content-with-one-key',
+    'a record waits behind a hot key for the only handler',
+    { file: DEMAND, from: '< leadOffsets() / OFFSETS_PER_KEY', to: '< 1' },
+    'does not wait for it',
+  ),
+]
