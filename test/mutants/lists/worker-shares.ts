@@ -5,9 +5,11 @@ import type { Mutant } from './mutant.ts'
 const GROUPS = 'topics/features/groups'
 const SHARES = `${GROUPS}/dispatch/member-shares.ts`
 const DEMAND = `${GROUPS}/dispatch/scan-demand.ts`
+const FLEET_TESTS = `${GROUPS}/changes/worker-shares.test.ts`
+const DEMAND_TESTS = `${GROUPS}/dispatch/scan-demand.test.ts`
 
-function mutant(name: string, description: string, edit: Edit, title: string): Mutant {
-  return { name, description, edits: [edit], test: [`${GROUPS}/changes/worker-shares.test.ts`, title] }
+function mutant(name: string, description: string, edit: Edit, title: string, file = FLEET_TESTS): Mutant {
+  return { name, description, edits: [edit], test: [file, title] }
 }
 
 export const WORKER_SHARES: readonly Mutant[] = [
@@ -44,19 +46,33 @@ export const WORKER_SHARES: readonly Mutant[] = [
   mutant(
     'scan-always-runs-ahead',
     'a healthy backlog is read twice and deferred',
-    { file: DEMAND, from: 'return spare < 0', to: 'return true' },
+    { file: DEMAND, from: 'return readyCount < idle', to: 'return true' },
     'stays near the scan',
   ),
   mutant(
     'scan-ignores-idle-handlers',
     'a record waits behind hot keys although handlers are idle',
-    { file: DEMAND, from: 'holders.parallelismOf(member) : 0', to: 'handlers : 0' },
+    { file: DEMAND, from: '0 : holders.parallelismOf(member)', to: '0 : handlers' },
     'does not wait for it',
   ),
   mutant(
     'scan-is-content-with-one-key',
     'a record waits behind a hot key for the only handler',
-    { file: DEMAND, from: '< leadOffsets() / OFFSETS_PER_KEY', to: '< 1' },
+    { file: DEMAND, from: '< leadOffsets() / LEAD_OFFSETS_PER_KEY', to: '< 1' },
     'does not wait for it',
+  ),
+  mutant(
+    'scan-ignores-other-partitions',
+    'a moved key waits for the whole backlog of its earlier partition',
+    { file: `${GROUPS}/dispatch/dispatcher.ts`, from: 'this.#moved?.awaitsScan === true', to: 'false' },
+    'a key in an added partition waits',
+    DEMAND_TESTS,
+  ),
+  mutant(
+    'scan-counts-suspects',
+    'handlers idle beside suspected poison records',
+    { file: `${GROUPS}/dispatch/dispatcher.ts`, from: '- queues.refusedCount', to: '' },
+    'suspected poison records',
+    DEMAND_TESTS,
   ),
 ]

@@ -82,6 +82,25 @@ test.each([
   expect(handledMs[cold]).toBeLessThan(ms / 4)
 })
 
+test.each([
+  { name: 'one member', workers: fleet(1, 1) },
+  { name: 'several members', workers: fleet(4, 1, { handlers: 4 }) },
+])('with $name, each of several records behind hot keys starts soon', ({ workers }) => {
+  const isCold = (offset: number): boolean => offset >= 100_000 && offset % 20_000 === 0
+  const keys = drawnKeys(20, offset => (isCold(offset) ? offset : undefined)).subarray(0, 250_000)
+  const { handledMs, ms } = runFleet({ keys, workers })
+  expect(Math.max(...handledMs.filter((_, offset) => isCold(offset)))).toBeLessThan(ms / 10)
+})
+
+test.each([
+  { name: 'a thousand keys', keys: drawnKeys(1_000, offset => (offset % 5 === 0 ? HOT : undefined)) },
+  { name: 'keys that occur once', keys: drawnKeys(1, offset => (offset % 5 === 0 ? HOT : HOT + offset)) },
+])('a hot key among $name does not take the credit that they need', ({ keys }) => {
+  const { handledMs, ms } = runFleet({ keys: keys.subarray(0, 200_000), workers: fleet(1, 1, { handlers: 64 }) })
+  const othersMs = handledMs.reduce((last, at, offset) => (keys[offset] === HOT ? last : Math.max(last, at)), 0)
+  expect(othersMs).toBeLessThan(ms / 8)
+})
+
 test('a slow member with much credit does not take the room of the others', () => {
   const keys = new Uint32Array(RECORDS).map((_, offset) => offset + 1)
   const workers = [...fleet(1, 0.25), ...fleet(3, 100, { credit: 100_000 })]

@@ -82,7 +82,7 @@ export class MemberShares {
     const held = this.#holders.recordsOf(member)
     if (held + room <= quota || held <= quota / 2) return Math.min(room, quota - held)
     this.#hasRefused = true
-    return Math.min(room, handlers === undefined ? quota - held : handlers - this.#holders.parallelismOf(member))
+    return Math.min(room, handlers ? handlers - this.#holders.parallelismOf(member) : quota - held)
   }
 
   #capacityOf({ member, room }: MemberCapacity): number {

@@ -35,6 +35,7 @@ export class RecordQueues implements QueuesByKey {
   readonly #rules: RuleParts
   readonly #candidate = reusedCandidate()
   #keys: KeyQueues | undefined
+  #refusedCount = 0
 
   constructor({ ready, held, holders, rates, rules }: QueueParts) {
     this.locks = new LockQueues(ready, held, holders, rules)
@@ -59,10 +60,9 @@ export class RecordQueues implements QueuesByKey {
     return this.#ready.length + (this.#keys?.resumed ?? 0)
   }
 
-  /** In an ordered group, the offset that the first item of the ready queue stands for.  */
-  get firstReady(): number | undefined {
-    const ready = this.#ready.first
-    return ready === undefined || lockOf(ready) === NO_LOCK ? ready : this.locks.firstOf(lockOf(ready))
+  /** Number of ready records and keys that the last taker could not get, although they keep their place. */
+  get refusedCount(): number {
+    return this.#refusedCount
   }
 
   /** Starts to queue the records of an unordered group by key. */
@@ -122,6 +122,7 @@ export class RecordQueues implements QueuesByKey {
       refused ??= []
       refused.push(ready)
     }
+    this.#refusedCount = refused?.length ?? 0
     if (refused !== undefined) for (const item of refused) this.#ready.push(item)
     if (typeof next === 'number') {
       this.#give(next, lockOf(ready!), taker)
@@ -138,16 +139,14 @@ export class RecordQueues implements QueuesByKey {
   }
 
   /**
-   * A ready key waits for a member that is below its share, but not until it falls behind. A member that is late takes
-   * half of its share, so that each of its keys gets more records and catches up.
+   * Whether the first ready key is left to a member that is below its share. A key that is far from the taker's own in the
+   * log is not: it has fallen behind, or the scan has found it behind a backlog.
    */
-  #prefersOwn({ member, keysMax, handlers = 0, round }: Taker): boolean {
-    const ready = this.#ready.first
-    if (ready === undefined || lockOf(ready) === NO_LOCK) return false
-    const own = this.#holders.firstQueued(member)
-    if (own === undefined) return false
-    const keys = Math.max(handlers, own < round.lateBelow ? keysMax / 2 : keysMax)
-    return this.#holders.parallelismOf(member) >= keys && own < (this.firstReady ?? 0) + leadOffsets()
+  #prefersOwn({ member, keysMax, handlers = 0 }: Taker): boolean {
+    const key = lockOf(this.#ready.first ?? 0)
+    const own = key === NO_LOCK ? undefined : this.#holders.firstQueued(member)
+    if (own === undefined || this.#holders.parallelismOf(member) < Math.max(handlers, keysMax)) return false
+    return Math.abs(own - (this.locks.firstOf(key) ?? Number.POSITIVE_INFINITY)) < leadOffsets()
   }
 
   #takeOwn(taker: Taker): boolean {

@@ -1,9 +1,9 @@
 /**
- * Decides whether a consumer group's scan continues. While records queue behind their keys, it does so only if the members
- * lack keys.
+ * Decides whether a consumer group's scan continues while records queue behind their keys. It stays a fixed lead ahead of
+ * the hand-outs, and goes further only if the members lack keys.
  *
- * So the scan stays near the hand-outs of a healthy backlog: its frames are still cached when they are sent, and nothing is
- * deferred. Behind blocked keys the members keep lacking keys. The scan then runs ahead, and that is what makes
+ * So the frames of a healthy backlog are still cached when they are sent, and nothing is deferred. Behind blocked keys the
+ * hand-outs move on, or the members lack keys. The scan then leaves the window's start behind, and that is what makes
  * `Deferrals` move the window.
  */
 import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
@@ -17,28 +17,30 @@ export interface Demand {
 
 /** What the scan has found so far. */
 export interface Scanned {
-  readonly position: number
-  /** Number of records and keys that no member holds. */
+  /** The distance from the highest offset that was handed out to the scan. */
+  readonly aheadOffsets: number
+  /** Number of records and keys that any member could get. */
   readonly readyCount: number
-  /** The offset that the first of them would hand out. */
-  readonly firstReady: number | undefined
   readonly holders: Pick<Holders, 'parallelism' | 'parallelismOf' | 'firstQueued'>
 }
 
-/** The scan looks for one key per so many offsets of its lead. Among fewer keys, a hot one would delay the others. */
-const OFFSETS_PER_KEY = 128
+/** Simulations lower the lead, and with it the number of keys that counts as few. */
+const LEAD_OFFSETS_PER_KEY = 128
 
 /** How far the scan stays ahead of the hand-outs: as many offsets as all members together can hold. */
 export function leadOffsets(): number {
   return CONSUMER_LIMITS.openMax
 }
 
-export function lacksKeys({ position, readyCount, firstReady, holders }: Scanned, members: Demand): boolean {
-  if (readyCount + holders.parallelism < leadOffsets() / OFFSETS_PER_KEY) return true
-  // Keys count only while their queues last for the next hand-outs.
-  const lasts = (first: number = position): boolean => position - first >= leadOffsets()
-  let spare = lasts(firstReady) ? readyCount : 0
-  for (const { member, handlers = Number.POSITIVE_INFINITY } of members.connected())
-    spare -= Math.max(0, handlers - (lasts(holders.firstQueued(member)) ? holders.parallelismOf(member) : 0))
-  return spare < 0
+export function isScanWanted({ aheadOffsets, readyCount, holders }: Scanned, members: Demand): boolean {
+  if (aheadOffsets < leadOffsets()) return true
+  // Among few keys, a hot one could keep all handlers busy while the other keys wait behind it.
+  if (readyCount + holders.parallelism < leadOffsets() / LEAD_OFFSETS_PER_KEY) return true
+  let idle = 0
+  for (const { member, handlers = Number.POSITIVE_INFINITY } of members.connected()) {
+    // A member without queued records may have finished all that it holds, since its settlements are then not urgent.
+    const busy = holders.firstQueued(member) === undefined ? 0 : holders.parallelismOf(member)
+    idle += Math.max(0, handlers - busy)
+  }
+  return readyCount < idle
 }

@@ -58,9 +58,12 @@ export class GroupFrames {
       if (opened !== undefined) return opened
     }
     const reading = this.read(offset, true, length)
-    // Whoever waits for a read that fails makes a read of its own, and so gets the error too.
-    if (length !== 'oneFrame') this.#opening.set(offset, Promise.allSettled([reading]))
-    const frames = await reading.finally(() => this.#opening.delete(offset))
+    if (length !== 'oneFrame' && !this.#opening.has(offset)) {
+      // Whoever waits for a read that fails makes a read of its own, and so gets the error too.
+      const ended = Promise.allSettled([reading]).then(() => this.#opening.delete(offset))
+      this.#opening.set(offset, ended)
+    }
+    const frames = await reading
     return this.cached(offset) ?? new OpenedFrame(frames[0]!)
   }
 
