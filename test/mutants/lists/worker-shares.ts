@@ -44,6 +44,18 @@ export const WORKER_SHARES: readonly Mutant[] = [
     'passes on the keys',
   ),
   mutant(
+    'slow-member-keeps-late-keys',
+    'the keys of a slow member wait until the fast ones are idle',
+    { file: SHARES, from: '? supply.lateBelow :', to: '? 0 :' },
+    'passes on the keys',
+  ),
+  mutant(
+    'slow-member-ignores-idle-ones',
+    'a slow member keeps a busy key beside an idle fast one',
+    { file: SHARES, from: 'fastestIdle > fast ?', to: 'false ?' },
+    'while a fast member is idle',
+  ),
+  mutant(
     'scan-always-runs-ahead',
     'a healthy backlog is read twice and deferred',
     { file: DEMAND, from: 'return readyCount < idle', to: 'return true' },

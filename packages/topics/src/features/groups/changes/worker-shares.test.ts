@@ -49,8 +49,15 @@ test.each([
 
 test('a slow member passes on the keys that fall behind', () => {
   const workers = [...fleet(15, 1), ...fleet(1, 50)]
+  const { handledMs, ms } = runFleet({ keys: drawnKeys(1_000), workers })
   // The slow member would take 20 s for the records of one key.
-  expect(runFleet({ keys: drawnKeys(1_000), workers }).ms).toBeLessThan(5_000)
+  expect(ms).toBeLessThan(5_000)
+  expect(handledMs.subarray(0, RECORDS / 8).reduce((last, at) => Math.max(last, at))).toBeLessThan(1_500)
+})
+
+test('a slow member passes on a busy key while a fast member is idle', () => {
+  const workers = [...fleet(1, 100, { handlers: 2 }), ...fleet(1, 0.1, { joinsAtMs: 50 })]
+  expect(runFleet({ keys: new Uint32Array(300).fill(HOT), workers }).ms).toBeLessThan(1_000)
 })
 
 test.each([

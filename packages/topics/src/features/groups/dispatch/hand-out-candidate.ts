@@ -69,8 +69,6 @@ export interface PlanRound {
   readonly deathsMax: number
   /** The key locks of the records that pending changes return for redelivery. */
   readonly returning: ReadonlySet<number>
-  /** Records below this offset are far behind the highest one that was handed out. */
-  readonly lateBelow: number
 }
 
 export interface RuleParts {

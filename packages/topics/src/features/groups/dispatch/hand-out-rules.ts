@@ -103,9 +103,9 @@ function queuedBehind({ ordered, queuedAt }: Candidate, { behind }: RuleParts): 
   return queuedAt === undefined || behind.allows(ordered!.held) ? undefined : 'blocked'
 }
 
-/** A slow member does not keep a key that has fallen behind, so that a faster one can take it over. */
+/** A slow member gets no further record of a key that it should pass on, so that a faster one can take it over. */
 function slowHolder({ offset, taker, queuedAt }: Candidate): HandOutRefusal | undefined {
-  return queuedAt !== undefined && taker!.isSlow && offset < taker!.round.lateBelow ? 'blocked' : undefined
+  return queuedAt !== undefined && offset < taker!.passesBelow ? 'blocked' : undefined
 }
 
 /**

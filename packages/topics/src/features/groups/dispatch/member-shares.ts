@@ -13,8 +13,11 @@ export interface MemberShare extends MemberCapacity {
    * log, and each frame would be read again for the slow ones.
    */
   readonly keysMax: number
-  /** Whether another member's handlers are several times as fast. */
-  readonly isSlow: boolean
+  /**
+   * The member passes on a key whose next record is below this offset. A slow member does so with late records, and with
+   * all while a fast member has idle handlers.
+   */
+  readonly passesBelow: number
 }
 
 /** What the group has to offer in one round. */
@@ -23,9 +26,12 @@ export interface Supply {
   readonly room: number
   /** Number of records and keys that no member holds, and that can probably be handed out. */
   readonly readyCount: number
+  /** Records below this offset are far behind the highest one that was handed out. */
+  readonly lateBelow: number
   readonly nowMs: number
 }
 
+/** A member is slow beside one whose handlers are this many times as fast. */
 const SLOW_FACTOR = 4
 /** A fast member has credit only now and then, so it counts for this long. */
 const FASTEST_MS = 1_000
@@ -49,12 +55,14 @@ export class MemberShares {
     const usable = (member: MemberCapacity): number => Math.min(quota, this.#capacityOf(member))
     const heldByOthers = holders.records - sum(members.map(({ member }) => holders.recordsOf(member)))
     const keysPerRecord = (holders.parallelism + supply.readyCount) / (sum(members.map(usable)) + heldByOthers)
-    const fastest = this.#fastestSpeed(members, supply.nowMs)
+    const fastest = this.#rememberFastest(this.#topSpeed(members), supply.nowMs)
+    const fastestIdle = this.#topSpeed(members.filter(member => this.#idleHandlers(member) > 0))
     return members.flatMap(member => {
       const room = this.#roomOf(member, quota)
       const keysMax = Math.ceil(keysPerRecord * usable(member))
-      const isSlow = (this.#speedOf(member) ?? fastest) * SLOW_FACTOR < fastest
-      return room > 0 ? { ...member, room, keysMax, isSlow } : []
+      const fast = (this.#speedOf(member) ?? Number.POSITIVE_INFINITY) * SLOW_FACTOR
+      const passesBelow = fastestIdle > fast ? Number.POSITIVE_INFINITY : fastest > fast ? supply.lateBelow : 0
+      return room > 0 ? { ...member, room, keysMax, passesBelow } : []
     })
   }
 
@@ -78,11 +86,16 @@ export class MemberShares {
    * A quota is refilled once it is half empty. Otherwise the room that one settlement frees would be split into a small
    * hand-out for every member. Idle handlers never wait for that.
    */
-  #roomOf({ member, room, handlers }: MemberCapacity, quota: number): number {
-    const held = this.#holders.recordsOf(member)
+  #roomOf(member: MemberCapacity, quota: number): number {
+    const { room, handlers } = member
+    const held = this.#holders.recordsOf(member.member)
     if (held + room <= quota || held <= quota / 2) return Math.min(room, quota - held)
     this.#hasRefused = true
-    return Math.min(room, handlers ? handlers - this.#holders.parallelismOf(member) : quota - held)
+    return Math.min(room, handlers ? this.#idleHandlers(member) : quota - held)
+  }
+
+  #idleHandlers({ member, handlers = 0 }: MemberCapacity): number {
+    return handlers - this.#holders.parallelismOf(member)
   }
 
   #capacityOf({ member, room }: MemberCapacity): number {
@@ -94,8 +107,11 @@ export class MemberShares {
     return member.handlers ? this.#capacityOf(member) / member.handlers : undefined
   }
 
-  #fastestSpeed(members: readonly MemberCapacity[], nowMs: number): number {
-    const speed = members.reduce((fastest, member) => Math.max(fastest, this.#speedOf(member) ?? 0), 0)
+  #topSpeed(members: readonly MemberCapacity[]): number {
+    return members.reduce((top, member) => Math.max(top, this.#speedOf(member) ?? 0), 0)
+  }
+
+  #rememberFastest(speed: number, nowMs: number): number {
     const isOutdated = nowMs - this.#fastest.atMs > FASTEST_MS
     if (isOutdated || speed * 2 >= this.#fastest.speed) this.#fastest = { speed, atMs: nowMs }
     return this.#fastest.speed
