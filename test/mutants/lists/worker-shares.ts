@@ -8,7 +8,9 @@ const DEMAND = `${GROUPS}/dispatch/scan-demand.ts`
 const FLEET_TESTS = `${GROUPS}/changes/worker-shares.test.ts`
 const DEMAND_TESTS = `${GROUPS}/dispatch/scan-demand.test.ts`
 
-function mutant(name: string, description: string, edit: Edit, title: string, file = FLEET_TESTS): Mutant {
+type TestFile = typeof FLEET_TESTS | typeof DEMAND_TESTS
+
+function mutant(name: string, description: string, edit: Edit, title: string, file: TestFile = FLEET_TESTS): Mutant {
   return { name, description, edits: [edit], test: [file, title] }
 }
 
