@@ -54,7 +54,7 @@ export const WORKER_SHARES: readonly Mutant[] = [
   mutant(
     'slow-member-ignores-idle-ones',
     'a slow member keeps a busy key beside an idle fast one',
-    { file: SHARES, from: 'fastestIdle > fast ?', to: 'false ?' },
+    { file: SHARES, from: 'isSlowBeside(fastestIdle) ?', to: 'false ?' },
     'while a fast member is idle',
   ),
   mutant(

@@ -60,8 +60,9 @@ export class MemberShares {
     return members.flatMap(member => {
       const room = this.#roomOf(member, quota)
       const keysMax = Math.ceil(keysPerRecord * usable(member))
-      const fast = (this.#speedOf(member) ?? Number.POSITIVE_INFINITY) * SLOW_FACTOR
-      const passesBelow = fastestIdle > fast ? Number.POSITIVE_INFINITY : fastest > fast ? supply.lateBelow : 0
+      const isSlowBeside = (speed: number): boolean => speed > SLOW_FACTOR * (this.#speedOf(member) ?? speed)
+      const lateBelow = isSlowBeside(fastest) ? supply.lateBelow : 0
+      const passesBelow = isSlowBeside(fastestIdle) ? Number.POSITIVE_INFINITY : lateBelow
       return room > 0 ? { ...member, room, keysMax, passesBelow } : []
     })
   }
