@@ -140,8 +140,12 @@ export class LockQueues {
   /** Removes the record that {@link nextOf} or {@link nextOfOwn} has returned from its queue. */
   took(lock: number): void {
     const queue = this.#locks.get(lock)!
+    const { pending, queued } = queue
     queue.isReady = false
-    queue.pending.shift()
+    pending.shift()
+    // Otherwise the next search would apply all rules to this key only to find it overtaken.
+    const next = pending.first
+    if (queued !== undefined && next !== undefined && next > queued.at) queued.queue.raise(queued, next)
   }
 
   /** Counts a record as held by the member. */
