@@ -2,22 +2,25 @@
 import { startBroker } from '@millrace/broker'
 import { connect } from '@millrace/client'
 import { expect, test } from 'vitest'
+import { temporaryFolder } from '../../../packages/testkit/src/temporary-folder.ts'
 
 /** The address of a broker that has stopped. */
-async function deadUrl(): Promise<string> {
-  await using broker = await startBroker({ port: 0 })
+async function deadUrl(options: Parameters<typeof startBroker>[0] = {}): Promise<string> {
+  await using broker = await startBroker({ ...options, port: 0 })
   return broker.url
 }
 
 test('ensure waits for the broker, while queries and other changes fail at once', async () => {
-  const url = await deadUrl()
+  // The topic is stored beforehand, because a broker serves calls before it has created its `topics`.
+  using folder = temporaryFolder('start-order')
+  const url = await deadUrl({ dataDir: folder.path, topics: { jobs: {} } })
   await using client = connect(url, { connectTimeoutMs: 60_000 })
   const ensured = Promise.all([client.topics.ensure('parcels'), client.groups.ensure('jobs', 'g')])
   for (const call of [client.topics.list(), client.topics.create('other'), client.groups.describe('jobs', 'g')].map(
     one => one.catch(({ code }) => code),
   ))
     expect(await call).toBe('UNREACHABLE')
-  await using _broker = await startBroker({ port: Number(new URL(url).port), topics: { jobs: {} } })
+  await using _broker = await startBroker({ port: Number(new URL(url).port), dataDir: folder.path })
   expect(await ensured).toMatchObject([{ created: true }, true])
 })
 
