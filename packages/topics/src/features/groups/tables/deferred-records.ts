@@ -26,14 +26,14 @@ const KEYS = 2 ** 32
 export class DeferredRecords {
   readonly #rows: Row[] = []
   #size = 0
-  /** The bases of the rows that have changed since the last checkpoint. */
-  #changed = new Set<number>()
+  /** The bases of the rows that have changed since the last checkpoint. Undefined if none has, as in most groups. */
+  #changed: Set<number> | undefined
 
   /** @param rows from a checkpoint, in any order */
   constructor(rows: readonly KeyedOffsets[] = []) {
     for (const { offsets, keys } of rows.toSorted((a, b) => a.offsets[0]! - b.offsets[0]!))
       for (const [i, offset] of offsets.entries()) this.push(offset, keys[i]!)
-    this.#changed.clear()
+    this.#changed = undefined
   }
 
   get size(): number {
@@ -119,7 +119,7 @@ export class DeferredRecords {
     if (last?.base === base) last.items.push(item)
     else this.#rows.push({ base, items: [item] })
     this.#size++
-    this.#changed.add(base)
+    this.#markChanged(base)
   }
 
   /** Removes the records in [from, to). */
@@ -135,7 +135,7 @@ export class DeferredRecords {
       if (count === row.items.length) row.items.length = 0
       else row.items.splice(at, count)
       this.#size -= count
-      this.#changed.add(row.base)
+      this.#markChanged(row.base)
     }
     // Only the first and the last of these rows can have records left.
     const left = rows.slice(first, end).filter(({ items }) => items.length > 0)
@@ -144,8 +144,8 @@ export class DeferredRecords {
 
   /** The bases of the rows that were changed or removed since the last call. */
   takeChanged(): ReadonlySet<number> {
-    const changed = this.#changed
-    this.#changed = new Set()
+    const changed = this.#changed ?? new Set<number>()
+    this.#changed = undefined
     return changed
   }
 
@@ -161,6 +161,11 @@ export class DeferredRecords {
   #rowFrom(offset: number): number {
     const rows = this.#rows
     return firstWhere(0, rows.length, at => rows[at]!.base + CONSUMER_LIMITS.deferredRowOffsets > offset)
+  }
+
+  #markChanged(base: number): void {
+    this.#changed ??= new Set()
+    this.#changed.add(base)
   }
 }
 

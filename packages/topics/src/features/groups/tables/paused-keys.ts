@@ -24,44 +24,47 @@ export function keyIdOf(key: Uint8Array): KeyId {
 }
 
 export class PausedKeys {
-  readonly #byDigest = new Map<string, PausedKey>()
-  readonly #countOfHash = new Map<number, number>()
+  /** Created with the first pause, because every group has this table in every partition. */
+  #maps: { readonly byDigest: Map<string, PausedKey>; readonly countOfHash: Map<number, number> } | undefined
 
   constructor(keys: readonly PausedKey[] = []) {
     for (const key of keys) this.pause(key, key.sinceMs)
   }
 
   get size(): number {
-    return this.#byDigest.size
+    return this.#maps?.byDigest.size ?? 0
   }
 
   /** Oldest pause first. */
   all(): Iterable<PausedKey> {
-    return this.#byDigest.values()
+    return this.#maps?.byDigest.values() ?? []
   }
 
   has({ digest }: Pick<KeyId, 'digest'>): boolean {
-    return this.#byDigest.has(digest)
+    return this.#maps?.byDigest.has(digest) === true
   }
 
   /** Whether any paused key has this hash. */
   hasHash(hash: number): boolean {
-    return this.#countOfHash.size > 0 && this.#countOfHash.has(hash)
+    return this.size > 0 && this.#maps!.countOfHash.has(hash)
   }
 
   /** A key that is paused already keeps its time. */
   pause({ hash, digest }: KeyId, sinceMs: number): void {
-    if (this.#byDigest.has(digest)) return
-    this.#byDigest.set(digest, { hash, digest, sinceMs })
-    this.#countOfHash.set(hash, (this.#countOfHash.get(hash) ?? 0) + 1)
+    this.#maps ??= { byDigest: new Map(), countOfHash: new Map() }
+    const { byDigest, countOfHash } = this.#maps
+    if (byDigest.has(digest)) return
+    byDigest.set(digest, { hash, digest, sinceMs })
+    countOfHash.set(hash, (countOfHash.get(hash) ?? 0) + 1)
   }
 
   resume(digest: string): void {
-    const key = this.#byDigest.get(digest)
+    const key = this.#maps?.byDigest.get(digest)
     if (key === undefined) return
-    this.#byDigest.delete(digest)
-    const others = this.#countOfHash.get(key.hash)! - 1
-    if (others > 0) this.#countOfHash.set(key.hash, others)
-    else this.#countOfHash.delete(key.hash)
+    const { byDigest, countOfHash } = this.#maps!
+    byDigest.delete(digest)
+    const others = countOfHash.get(key.hash)! - 1
+    if (others > 0) countOfHash.set(key.hash, others)
+    else countOfHash.delete(key.hash)
   }
 }

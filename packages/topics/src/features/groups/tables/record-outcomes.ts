@@ -28,7 +28,7 @@ export class RecordOutcomes {
   #completeFrom: number
   #ranges: OutcomeRange[]
   /** The latest records that were done below `completeFrom`, oldest first. Not replicated, so apply must not read it. */
-  readonly #doneLate = new Set<number>()
+  #doneLate: Set<number> | undefined
 
   constructor({ completeFrom, ranges }: OutcomesSnapshot) {
     this.#completeFrom = completeFrom
@@ -49,13 +49,14 @@ export class RecordOutcomes {
 
   /** Whether this replica has recently seen the record done, although {@link of} does not know that. */
   wasDoneLate(offset: number): boolean {
-    return this.#doneLate.has(offset)
+    return this.#doneLate?.has(offset) === true
   }
 
   /** A slow job may outlast so many drops that its outcome cannot be stored. Callers that wait for it still learn of it. */
   noteDone(ascending: readonly number[]): void {
     for (const offset of ascending) {
       if (offset >= this.#completeFrom) return
+      this.#doneLate ??= new Set()
       this.#doneLate.add(offset)
       if (this.#doneLate.size > DONE_LATE_MAX) this.#doneLate.delete(this.#doneLate.values().next().value!)
     }
@@ -82,7 +83,7 @@ export class RecordOutcomes {
   /** All records from the offset on are unsettled again. */
   reopenFrom(offset: number): void {
     this.#completeFrom = Math.min(this.#completeFrom, offset)
-    this.#doneLate.clear()
+    this.#doneLate = undefined
     this.#ranges = this.#ranges
       .filter(({ from }) => from < offset)
       .map(range => ({ ...range, to: Math.min(range.to, offset) }))
