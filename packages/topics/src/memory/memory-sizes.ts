@@ -32,7 +32,7 @@ export const MEMORY_SIZES = {
   caller: 500,
   call: 250,
   /** Bytes per consumer group, in each partition of its topic. */
-  group: 2_000,
+  group: 2_200,
   /** Memory for a consumer group's dispatch state, which the partition's leader holds while the group has members. */
   activeGroup: 10_500,
   /** Bytes per consumer group member, in each partition that it has joined. */
