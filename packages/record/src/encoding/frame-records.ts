@@ -11,7 +11,10 @@ import type { EncodedRecordSet } from './record-set-builder.ts'
 import { RecordSetReader } from './record-set-reader.ts'
 import { ByteSink, readSigned, WireReader, zigzag } from './wire.ts'
 
-/** Recognizes a frame that compaction or a hand-out has packed. No log entry has index 0, and no record set begins with a zero byte. */
+/**
+ * Recognizes a frame that compaction or a hand-out has packed. No log entry has index 0, and no record set begins with a
+ * zero byte.
+ */
 export function isSparse(frame: Frame): boolean {
   return frame.header.index === 0 && framePayload(frame)[0] === 0
 }

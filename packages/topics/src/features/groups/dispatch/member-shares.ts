@@ -6,7 +6,7 @@
  */
 import type { Holders, MemberCapacity } from './holders.ts'
 
-/** What a member may get in one round of hand-outs. Its `room` may be below its credit. */
+/** A member's limits in one round of hand-outs. Its `room` may be below its credit. */
 export interface MemberShare extends MemberCapacity {
   /**
    * The member's share of the keys, in proportion to its capacity. With equal shares, fast members would run ahead in the
@@ -20,10 +20,12 @@ export interface MemberShare extends MemberCapacity {
   readonly passesBelow: number
 }
 
-/** What the group has to offer in one round. */
+/** The consumer group's records and free capacity at the start of a round. */
 export interface Supply {
   /** How many more records may be handed out. */
   readonly room: number
+  /** Number of records that all members hold. */
+  readonly heldCount: number
   /** Number of records and keys that no member holds, and that can probably be handed out. */
   readonly readyCount: number
   /** Records below this offset are far behind the highest one that was handed out. */
@@ -36,7 +38,7 @@ const SLOW_FACTOR = 4
 /** A fast member has credit only now and then, so it counts for this long. */
 const FASTEST_MS = 1_000
 
-type HeldCounts = Pick<Holders, 'records' | 'parallelism' | 'recordsOf' | 'parallelismOf' | 'firstQueued'>
+type HeldCounts = Pick<Holders, 'parallelism' | 'recordsOf' | 'parallelismOf' | 'firstQueued'>
 
 export class MemberShares {
   readonly #holders: HeldCounts
@@ -53,7 +55,7 @@ export class MemberShares {
     const credit = sum(members.map(({ room }) => room))
     const quota = credit > supply.room ? this.#quota(members, supply) : Number.POSITIVE_INFINITY
     const usable = (member: MemberCapacity): number => Math.min(quota, this.#capacityOf(member))
-    const heldByOthers = holders.records - sum(members.map(({ member }) => holders.recordsOf(member)))
+    const heldByOthers = supply.heldCount - sum(members.map(({ member }) => holders.recordsOf(member)))
     const keysPerRecord = (holders.parallelism + supply.readyCount) / (sum(members.map(usable)) + heldByOthers)
     const fastest = this.#rememberFastest(this.#topSpeed(members), supply.nowMs)
     const fastestIdle = this.#topSpeed(members.filter(member => this.#idleHandlers(member) > 0))

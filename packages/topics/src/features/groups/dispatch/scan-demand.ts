@@ -15,7 +15,7 @@ export interface Demand {
   connected(): Iterable<Pick<MemberCapacity, 'member' | 'handlers'>>
 }
 
-/** What the scan has found so far. */
+/** The scan's position, and the records that it has queued. */
 export interface Scanned {
   /** The distance from the highest offset that was handed out to the scan. */
   readonly aheadOffsets: number
