@@ -94,6 +94,9 @@ function checkFlowName(flow: FlowName): void {
 
 export const NO_HEADERS: readonly RecordHeader[] = []
 
+/** The per-record bits in a record set's `flags` column. */
+export const RecordFlag = { hasKey: 1, tombstone: 2 } as const
+
 /** The latest time that `Date` supports, milliseconds since 1970. */
 export const CREATE_TIME_MAX = 8.64e15
 

@@ -14,17 +14,17 @@ import {
   checkRecordBytes,
   checkRecordParts,
   type FlowName,
+  NO_HEADERS,
+  RecordFlag,
   type RecordHeader,
   type RecordInput,
   tooLarge,
 } from './record-data.ts'
+import type { RecordSetReader } from './record-set-reader.ts'
 import { ByteSink, utf8Length, varintBytes, WireType, writeVarint, zigzag } from './wire.ts'
 
 /** How to compress values. `zstd` is replaced by `none` if it does not make them smaller. */
 export type Compression = 'none' | 'zstd'
-
-/** The per-record bits in a record set's `flags` column. */
-export const RecordFlag = { hasKey: 1, tombstone: 2 } as const
 
 /** A finished record set, which becomes the payload of one frame. */
 export interface EncodedRecordSet {
@@ -132,16 +132,14 @@ export class RecordSetBuilder {
    */
   add(record: RecordInput): boolean {
     const headerBytes = checkRecordParts(record)
-    if (this.#count >= LIMITS.recordsPerSetMax) return false
-    if (!this.acceptsTime(record.createTime)) return false
-    const delta = this.#count === 0 ? 0 : record.createTime - this.#lastTime
+    if (this.#count >= LIMITS.recordsPerSetMax || !this.acceptsTime(record.createTime)) return false
     const key = record.key ?? null
     const values = this.#values
     const mark = values.length
     const valueBytes = this.#appendValue(record.value)
     try {
       checkRecordBytes((key?.length ?? 0) + valueBytes + headerBytes)
-      if (!this.#fits(record, key, headerBytes + valueBytes, delta)) {
+      if (!this.#fits(record, key, headerBytes + valueBytes)) {
         values.length = mark
         return false
       }
@@ -149,16 +147,39 @@ export class RecordSetBuilder {
       values.length = mark
       throw error
     }
-    this.#appendTime(record.createTime, delta)
-    this.#appendKey(key, record.value === null)
     this.#appendId(record)
-    this.#appendDueTime(record.scheduledFor)
-    this.#appendFlow(record.partOf)
-    this.#valueLengths.varint(valueBytes)
-    this.#appendHeaders(record.headers)
-    this.#appendContentType(record.contentType ?? '')
-    this.#count++
-    this.#byteLength = this.#measure()
+    for (const header of record.headers ?? NO_HEADERS) appendHeader(this.#headers, header)
+    this.#finish(record, key, valueBytes, record.headers?.length ?? 0)
+    return true
+  }
+
+  /**
+   * Adds record `i` of another record set. Its id and headers are copied as they are encoded, and are not validated.
+   *
+   * @returns false if the record does not fit, in which case nothing has changed
+   * @throws CORRUPT_BATCH if `from` is malformed
+   */
+  copy(from: RecordSetReader, i: number): boolean {
+    const [key, value, id] = [from.key(i), from.value(i), from.encodedId(i)]
+    const record = {
+      value,
+      createTime: from.createTime(i),
+      contentType: from.contentType(i),
+      scheduledFor: from.scheduledFor(i),
+      partOf: from.partOf(i),
+    }
+    if (this.#count >= LIMITS.recordsPerSetMax || !this.acceptsTime(record.createTime)) return false
+    const mark = this.#headers.length
+    const headerCount = from.copyHeaders(i, this.#headers)
+    // The first id and the first header each need a placeholder for every earlier record.
+    const bytes = this.#headers.length - mark + (value?.length ?? 0) + (id?.length ?? 0) + 2 * this.#count
+    if (this.byteLength + this.#growth(record, key, bytes) > this.#bytesMax) {
+      this.#headers.length = mark
+      return false
+    }
+    this.#appendIdLength(id?.length ?? 0)
+    if (id !== undefined) this.#ids.append(id)
+    this.#finish(record, key, this.#appendValue(value), headerCount)
     return true
   }
 
@@ -241,29 +262,50 @@ export class RecordSetBuilder {
     return value.length
   }
 
+  /** Writes the other columns of a record whose value, id and headers are written. */
+  #finish(record: RecordInput, key: Uint8Array | null, valueBytes: number, headerCount: number): void {
+    this.#appendTime(record.createTime)
+    this.#appendKey(key, record.value === null)
+    this.#appendDueTime(record.scheduledFor)
+    this.#appendFlow(record.partOf)
+    this.#valueLengths.varint(valueBytes)
+    if (headerCount > 0 && this.#headerCounts.length === 0) this.#headerCounts.zeros(this.#count)
+    if (headerCount > 0 || this.#headerCounts.length > 0) this.#headerCounts.varint(headerCount)
+    this.#appendContentType(record.contentType ?? '')
+    this.#count++
+    this.#byteLength = this.#measure()
+  }
+
+  /** Whether a record fits in the record set. An empty set takes a record that exceeds `bytesMax`. */
+  #fits(record: RecordInput, key: Uint8Array | null, contentBytes: number): boolean {
+    const bytes = this.byteLength + this.#growth(record, key, contentBytes)
+    if (bytes <= this.#bytesMax) return true
+    if (this.#count > 0) return false
+    if (bytes <= LIMITS.recordSetBytesMax) return true
+    throw tooLarge('record set bytes', bytes, 'recordSetBytesMax')
+  }
+
   /**
-   * Whether a record fits in the record set. If it is the first to use an optional field, such as a key, the
+   * Upper bound on the bytes that a record adds. If it is the first to use an optional field, such as a key, the
    * placeholders for earlier records count too.
    */
-  #fits(record: RecordInput, key: Uint8Array | null, contentBytes: number, delta: number): boolean {
+  #growth(record: RecordInput, key: Uint8Array | null, contentBytes: number): number {
     const count = this.#count
     let growth = COLUMN_BYTES_MAX + contentBytes + (key?.length ?? 0) + (record.contentType?.length ?? 0) * 3
     if (record.headers !== undefined) growth += record.headers.length * 12
     if ((key !== null || record.value === null) && this.#flags.length === 0) growth += count
     if (key !== null && this.#keyHashes.length === 0) growth += count * 5
-    if (delta !== 0 && this.#deltas.length === 0) growth += count
+    if (record.createTime !== this.#lastTime && this.#deltas.length === 0) growth += count
     if (record.headers !== undefined && this.#headerCounts.length === 0) growth += count
     if (record.contentType !== this.#contentType && this.#typeIndexes.length === 0) growth += count
     if (record.id !== undefined) growth += record.id.length * 3 + (this.#ids.length === 0 ? count : 0)
     if (record.scheduledFor !== undefined && this.#dueTimes.length === 0) growth += count
     if (record.partOf !== undefined) growth += this.#flowBytesMax(record.partOf)
-    if (this.byteLength + growth <= this.#bytesMax) return true
-    if (count > 0) return false
-    if (this.byteLength + growth <= LIMITS.recordSetBytesMax) return true
-    throw tooLarge('record set bytes', this.byteLength + growth, 'recordSetBytesMax')
+    return growth
   }
 
-  #appendTime(time: number, delta: number): void {
+  #appendTime(time: number): void {
+    const delta = this.#count === 0 ? 0 : time - this.#lastTime
     if (this.#count === 0) this.#firstTime = time
     this.#lastTime = time
     if (delta !== 0 && this.#deltas.length === 0) this.#deltas.zeros(this.#count)
@@ -289,11 +331,16 @@ export class RecordSetBuilder {
   }
 
   #appendId({ id, idWindowMs = 0 }: RecordInput): void {
-    if (id === undefined && this.#ids.length === 0) return
-    if (id !== undefined) this.#idWindowMs = Math.max(this.#idWindowMs, idWindowMs)
+    this.#appendIdLength(id === undefined ? 0 : utf8Length(id))
+    if (id === undefined) return
+    this.#idWindowMs = Math.max(this.#idWindowMs, idWindowMs)
+    this.#ids.text(id)
+  }
+
+  #appendIdLength(bytes: number): void {
+    if (bytes === 0 && this.#ids.length === 0) return
     if (this.#ids.length === 0) this.#ids.zeros(this.#count)
-    this.#ids.varint(utf8Length(id ?? ''))
-    this.#ids.text(id ?? '')
+    this.#ids.varint(bytes)
   }
 
   #appendDueTime(time: number | undefined): void {
@@ -321,14 +368,6 @@ export class RecordSetBuilder {
       }
     }
     this.#flowIndexes.varint(this.#flows.get(key)!)
-  }
-
-  #appendHeaders(headers: readonly RecordHeader[] | undefined): void {
-    const count = headers?.length ?? 0
-    if (count > 0 && this.#headerCounts.length === 0) this.#headerCounts.zeros(this.#count)
-    if (count > 0 || this.#headerCounts.length > 0) this.#headerCounts.varint(count)
-    if (headers === undefined) return
-    for (const header of headers) appendHeader(this.#headers, header)
   }
 
   /** The first record's content type is the record set's default. Other content types are dictionary-encoded. */

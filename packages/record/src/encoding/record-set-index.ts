@@ -8,8 +8,7 @@
 
 import { LIMITS } from '../base/limits.ts'
 import { FrameCodec } from './frame.ts'
-import { CREATE_TIME_MAX } from './record-data.ts'
-import { RecordFlag } from './record-set-builder.ts'
+import { CREATE_TIME_MAX, RecordFlag } from './record-data.ts'
 import { corruptBatch, readPacked, readSigned, readText, readVarints, WireReader, WireType } from './wire.ts'
 
 /** Names of the fields in record.proto, by number. */

@@ -52,10 +52,10 @@ export function recordSetNotes(bytes: Uint8Array): RecordSetNotes | undefined {
 /**
  * Locates the ids of a record set without decoding them, because a reader may want only one of thousands.
  *
- * @returns a function that decodes the id of record `i`
+ * @returns a function that gives the id of record `i` in UTF-8, or undefined if the record has none
  * @throws CORRUPT_BATCH
  */
-export function recordSetIds(bytes: Uint8Array): (i: number) => string | undefined {
+export function recordSetIds(bytes: Uint8Array): (i: number) => Uint8Array | undefined {
   let ids = bytes.subarray(0, 0)
   for (const reader = new WireReader(bytes); reader.at < reader.end; ) {
     const tag = reader.uint32('tag')
@@ -67,7 +67,8 @@ export function recordSetIds(bytes: Uint8Array): (i: number) => string | undefin
   for (const reader = new WireReader(ids); reader.at < reader.end; reader.skip(WireType.bytes)) starts.push(reader.at)
   return i => {
     if (i >= starts.length) return undefined
-    return readText(new WireReader(ids, starts[i]).lengthDelimited('append_ids'), 'append_ids') || undefined
+    const id = new WireReader(ids, starts[i]).lengthDelimited('append_ids')
+    return id.length === 0 ? undefined : id
   }
 }
 

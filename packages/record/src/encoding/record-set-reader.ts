@@ -9,13 +9,14 @@ import { recordSetFlows } from './record-set-flows.ts'
 import { type RecordSetIndex, recordSetIndex } from './record-set-index.ts'
 import { recordSetIds } from './record-set-notes.ts'
 import { openValueBlock, type ValueBlock } from './value-block.ts'
+import { type ByteSink, readText } from './wire.ts'
 
 /** Reads one record set. In all methods, `i` runs from 0 to `count` − 1. */
 export class RecordSetReader implements Iterable<RecordData> {
   readonly index: RecordSetIndex
   readonly #bytes: Uint8Array
   #block: ValueBlock | null = null
-  #idOf: ((i: number) => string | undefined) | undefined
+  #idOf: ((i: number) => Uint8Array | undefined) | undefined
   #flows: readonly (FlowName | undefined)[] | undefined
 
   /**
@@ -55,6 +56,12 @@ export class RecordSetReader implements Iterable<RecordData> {
 
   /** The deduplication id that the producer gave record `i`. */
   id(i: number): string | undefined {
+    const id = this.encodedId(i)
+    return id && readText(id, 'append_ids')
+  }
+
+  /** Like {@link id}, but in UTF-8. */
+  encodedId(i: number): Uint8Array | undefined {
     // A scheduled record has an id only if a leader gave it one, to forward it to another partition.
     if (!this.index.hasNotes || this.scheduledFor(i) !== undefined) return undefined
     this.#idOf ??= recordSetIds(this.#bytes)
@@ -85,6 +92,11 @@ export class RecordSetReader implements Iterable<RecordData> {
 
   headers(i: number): readonly RecordHeader[] {
     return this.#open().headers(i)
+  }
+
+  /** See {@link ValueBlock.copyHeaders}. */
+  copyHeaders(i: number, target: ByteSink): number {
+    return this.#open().copyHeaders(i, target)
   }
 
   contentType(i: number): string {

@@ -6,8 +6,8 @@ import { describe, expect, test } from 'vitest'
 import { LIMITS } from '../base/limits.ts'
 import { keyHash } from '../partitions/partitioner.ts'
 import { FrameCodec } from './frame.ts'
-import type { RecordData, RecordInput } from './record-data.ts'
-import { encodeRecordSet, RecordFlag, RecordSetBuilder } from './record-set-builder.ts'
+import { type RecordData, RecordFlag, type RecordInput } from './record-data.ts'
+import { encodeRecordSet, RecordSetBuilder } from './record-set-builder.ts'
 import { recordSetIndex } from './record-set-index.ts'
 import { RecordSetReader } from './record-set-reader.ts'
 import { zigzag } from './wire.ts'
@@ -232,6 +232,45 @@ test.each(vectors)('test vector: $name', vector => {
   }))
   expect(Buffer.from(encodeRecordSet(inputs).bytes).toString('hex')).toBe(vector.bytes)
   expect([...new RecordSetReader(unhex(vector.bytes))].map(plain)).toEqual(inputs.map(plain))
+})
+
+describe('copy', () => {
+  const optional = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined })
+  const extras = fc.record({
+    id: optional(fc.string({ unit: 'grapheme', minLength: 1, maxLength: 4 })),
+    scheduledFor: optional(fc.integer({ min: 1 })),
+    partOf: optional(fc.record({ topic: fc.constant('flows'), id: fc.constantFrom('a', 'b') })),
+  })
+  const longHeader = { name: 'long', value: new Uint8Array(200).fill(7) }
+
+  test('gives the bytes that decoding and adding give', async () => {
+    const inputs = fc.array(fc.tuple(record, extras, fc.boolean()), { minLength: 1, maxLength: 30 })
+    await fc.assert(
+      fc.property(inputs, fc.constantFrom('none' as const, 'zstd' as const), (drawn, codec) => {
+        const stored = [
+          { value: 'v', createTime: 1, headers: [longHeader] },
+          ...drawn.map(([a, b]) => ({ ...a, ...b })),
+        ]
+        const from = new RecordSetReader(encodeRecordSet(stored, { codec, anyTimes: true }).bytes)
+        const wanted = [...drawn.flatMap(([, , isWanted], i) => (isWanted ? [i + 1] : [])), 0]
+        const builder = new RecordSetBuilder({ anyTimes: true })
+
+        for (const i of wanted) expect(builder.copy(from, i)).toBe(true)
+
+        const decoded = wanted.map(i => from.record(i))
+        expect(builder.build()).toEqual(encodeRecordSet(decoded, { anyTimes: true }))
+      }),
+    )
+  })
+
+  test('leaves nothing of a record that does not fit', () => {
+    const short = { value: 'v', createTime: 1, headers: [{ name: 'a', value: utf8.encode('b') }] }
+    const from = new RecordSetReader(encodeRecordSet([short, { ...short, id: 'x', headers: [longHeader] }]).bytes)
+    const builder = new RecordSetBuilder({ bytesMax: 300 })
+
+    expect([0, 1, 0].map(i => builder.copy(from, i))).toEqual([true, false, true])
+    expect(builder.build()).toEqual(encodeRecordSet([short, short]))
+  })
 })
 
 describe('limits', () => {

@@ -77,13 +77,14 @@ export class ByteSink {
     this.length += count
   }
 
-  append(bytes: Uint8Array): void {
-    const { length } = bytes
+  append(bytes: Uint8Array, from = 0, to: number = bytes.length): void {
+    const length = to - from
     this.reserve(length)
     const { bytes: target, length: at } = this
-    // For short arrays, a loop is faster than `Uint8Array.set`.
-    if (length <= 16) for (let i = 0; i < length; i++) target[at + i] = bytes[i]!
-    else target.set(bytes, at)
+    const isWhole = length === bytes.length
+    // For short arrays, a loop is faster than `Uint8Array.set`, and more so than a view that is created for it.
+    if (length <= (isWhole ? 16 : 64)) for (let i = 0; i < length; i++) target[at + i] = bytes[from + i]!
+    else target.set(isWhole ? bytes : bytes.subarray(from, to), at)
     this.length = at + length
   }
 

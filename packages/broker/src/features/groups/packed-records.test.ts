@@ -4,7 +4,6 @@ import {
   type Frame,
   FrameRecords,
   isSparse,
-  LIMITS,
   type RecordInput,
   sealSparseFrame,
 } from '@millrace/record'
@@ -58,20 +57,12 @@ test('records of several frames keep their offsets, timestamps and all fields', 
 test('a record that does not suit the frame is left out, and the others are unchanged', () => {
   const short = { value: text('short'), createTime: 1 }
   const near = stored(0, 1, [short, { value: new Uint8Array(5_000), createTime: 1 }, short])
-  const headers = Array.from({ length: LIMITS.headersPerRecordMax + 1 }, () => ({ name: 'a', value: text('') }))
-  const beyondLimits = { offset: () => 1, timestamp: () => 1, set: { record: () => ({ ...short, headers }) } }
   const far = stored(2 ** 32, 1, [short])
   const packed = new PackedRecords()
 
-  const added = [
-    packed.add(near, 0),
-    packed.add(near, 1),
-    packed.add(beyondLimits as unknown as FrameRecords, 0),
-    packed.add(near, 2),
-    packed.add(far, 0),
-  ]
+  const added = [packed.add(near, 0), packed.add(near, 1), packed.add(near, 2), packed.add(far, 0)]
 
-  expect(added).toEqual([true, false, false, true, false])
+  expect(added).toEqual([true, false, true, false])
   expect(opened(packed)).toEqual([0, 2].map(i => [i, 1, near.set.record(i)]))
 })
 

@@ -5,9 +5,8 @@
 import {
   type Frame,
   type FrameRecords,
-  MillraceError,
-  type RecordData,
   RecordSetBuilder,
+  type RecordSetReader,
   sealSparseFrame,
 } from '@millrace/record'
 
@@ -32,7 +31,7 @@ export class PackedRecords {
    */
   add(stored: FrameRecords, i: number): boolean {
     const offset = stored.offset(i)
-    if (offset - (this.#offsets[0] ?? offset) >= SPAN_MAX || !this.#encode(stored.set.record(i))) return false
+    if (offset - (this.#offsets[0] ?? offset) >= SPAN_MAX || !this.#copy(stored.set, i)) return false
     this.#offsets.push(offset)
     this.#timestamps.push(stored.timestamp(i))
     return true
@@ -46,15 +45,9 @@ export class PackedRecords {
     return sealSparseFrame({ group: 0, ...range, offsets, timestamps, set: this.#builder!.build() })
   }
 
-  #encode(record: RecordData): boolean {
-    if (record.isControl === true || (record.value?.length ?? 0) > VALUE_BYTES_MAX) return false
+  #copy(from: RecordSetReader, i: number): boolean {
+    if (from.isControl(i) || (from.value(i)?.length ?? 0) > VALUE_BYTES_MAX) return false
     this.#builder ??= new RecordSetBuilder({ anyTimes: true })
-    try {
-      return this.#builder.add(record)
-    } catch (error) {
-      // Nodes never open the values of an appended record set, so its producer may have exceeded a limit on headers.
-      if (error instanceof MillraceError) return false
-      throw error
-    }
+    return this.#builder.copy(from, i)
   }
 }
