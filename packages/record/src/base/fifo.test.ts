@@ -1,3 +1,4 @@
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { collectGarbage } from '../testing/index.ts'
 import { Fifo, lastWhere } from './fifo.ts'
@@ -64,4 +65,33 @@ test('dropping items equals shifting them, also beyond the end', () => {
     [2_999, 1],
     [undefined, 0],
   ])
+})
+
+test('a queue equals an array while its ring wraps, grows and shrinks', async () => {
+  const step = fc.tuple(fc.constantFrom('push', 'drop', 'insert'), fc.oneof(fc.nat(6), fc.nat(3_000)))
+  await fc.assert(
+    fc.property(fc.array(step, { maxLength: 30 }), steps => {
+      const fifo = new Fifo<number>()
+      const model: number[] = []
+      let next = 0
+      for (const [kind, count] of steps) {
+        if (kind === 'push') {
+          for (const end = next + count; next < end; next++) {
+            fifo.push(next)
+            model.push(next)
+          }
+        } else if (kind === 'drop') {
+          fifo.drop(count)
+          model.splice(0, count)
+        } else {
+          const item = next - count - 0.5
+          fifo.insert(item, other => other > item)
+          model.splice(model.findLastIndex(other => other <= item) + 1, 0, item)
+        }
+        expect(Array.from({ length: fifo.length }, (_, i) => fifo.at(i)).join()).toBe(model.join())
+        expect([fifo.first, fifo.last]).toEqual([model[0], model.at(-1)])
+        expect([fifo.at(-1), fifo.at(model.length)]).toEqual([undefined, undefined])
+      }
+    }),
+  )
 })
