@@ -4,21 +4,30 @@
  */
 export class KeyHashMap<V> {
   readonly #values = new Map<number, V>()
+  /** The entry of the last lookup, since the steps that handle one record each ask for its key. */
+  #lastHash = 0
+  #lastValue: V | undefined
 
   get size(): number {
     return this.#values.size
   }
 
   get(hash: number): V | undefined {
-    return this.#values.get(hash | 0)
+    if ((hash | 0) !== this.#lastHash) {
+      this.#lastHash = hash | 0
+      this.#lastValue = this.#values.get(hash | 0)
+    }
+    return this.#lastValue
   }
 
   set(hash: number, value: V): void {
     this.#values.set(hash | 0, value)
+    if ((hash | 0) === this.#lastHash) this.#lastValue = value
   }
 
   delete(hash: number): void {
     this.#values.delete(hash | 0)
+    if ((hash | 0) === this.#lastHash) this.#lastValue = undefined
   }
 
   values(): Iterable<V> {

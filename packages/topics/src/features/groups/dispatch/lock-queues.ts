@@ -120,7 +120,7 @@ export class LockQueues {
   nextOfOwn(taker: Taker): { readonly offset: number; readonly lock: number } | undefined {
     const locks = this.#holders.locksOf(taker.member)
     if (locks === undefined) return undefined
-    const later: (readonly [lock: number, queue: Lock])[] = []
+    let later: (readonly [lock: number, queue: Lock])[] | undefined
     let found: { readonly offset: number; readonly lock: number } | undefined
     for (let { first } = locks; found === undefined && first !== undefined; { first } = locks) {
       const { at, item: lock } = first
@@ -131,9 +131,11 @@ export class LockQueues {
       if (refusal === undefined) found = { offset: offset!, lock }
       else if (refusal === 'overtaken') locks.raise(first, offset!)
       else dequeue(queue)
-      if (refusal === 'notNow') later.push([lock, queue])
+      if (refusal !== 'notNow') continue
+      later ??= []
+      later.push([lock, queue])
     }
-    for (const [lock, queue] of later) this.#holders.offer(lock, queue)
+    if (later !== undefined) for (const [lock, queue] of later) this.#holders.offer(lock, queue)
     return found
   }
 

@@ -35,9 +35,7 @@ export class LowestFirst {
     const { index } = item as Entry
     const last = this.#entries.pop()!
     if (last === item) return
-    // The moved heap entry may need to sift either up or down.
-    this.#rise(last, index)
-    this.#sink(last, last.index)
+    this.#sink(last, index)
   }
 
   /**
@@ -62,17 +60,17 @@ export class LowestFirst {
     this.#put(entry, index)
   }
 
+  /** Most entries end near the bottom. So the gap sinks all the way, with one comparison per level, and the entry rises. */
   #sink(entry: Entry, from: number): void {
     const entries = this.#entries
+    const last = entries.length - 1
     let index = from
-    for (;;) {
-      let below = index * 2 + 1
-      if (below + 1 < entries.length && entries[below + 1]!.at < entries[below]!.at) below++
-      if (below >= entries.length || entries[below]!.at >= entry.at) break
+    for (let below = index * 2 + 1; below <= last; below = index * 2 + 1) {
+      if (below < last) below += Number(entries[below + 1]!.at < entries[below]!.at)
       this.#put(entries[below]!, index)
       index = below
     }
-    this.#put(entry, index)
+    this.#rise(entry, index)
   }
 
   #put(entry: Entry, index: number): void {
