@@ -3,9 +3,8 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { openSegmentedLogStore } from '@millrace/log-store'
+import { collectYoungGarbage } from '@millrace/record/testing'
 import { expect, onTestFinished, test } from 'vitest'
 import { TestCluster } from '../testing/test-cluster.ts'
 
@@ -26,11 +25,8 @@ test('the queues of a Raft group that is seldom written do not keep its frames u
     openStore: node => openSegmentedLogStore({ ...options, dir: join(folder, `${node}`) }),
   })
   onTestFinished(() => cluster.stop())
-  setFlagsFromString('--expose-gc')
-  const collect: (options?: { type: 'minor' }) => void = runInNewContext('gc')
-  /** Promotes all that is alive. A collection also waits until the buffers that the previous one found are freed. */
   const bytesAfterScavenges = (): number => {
-    for (let i = 0; i < 3; i++) collect({ type: 'minor' })
+    collectYoungGarbage()
     return process.memoryUsage().arrayBuffers
   }
   const growths: number[] = []

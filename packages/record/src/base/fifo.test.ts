@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { collectGarbage } from '../testing/index.ts'
+import { collectGarbage, collectYoungGarbage } from '../testing/index.ts'
 import { Fifo, lastWhere } from './fifo.ts'
 
 test('an item is found among thousands by looking at a few', () => {
@@ -49,6 +49,23 @@ test('an item that was taken is free at once, although others stay', async () =>
   for (let at = 0; at < 7; at++) expect(fifo.shift()?.at).toBe(at)
   await collectGarbage()
   expect(given.flatMap(item => item.deref()?.at ?? [])).toEqual([7, 8, 9])
+})
+
+test('an outgrown ring in the old generation does not keep items until a full collection', async () => {
+  const itemBytes = 1_000_000
+  const fifo = new Fifo<Uint8Array>()
+  const fill = (count: number) => {
+    for (let i = 0; i < count; i++) fifo.push(new Uint8Array(itemBytes))
+  }
+  fill(1)
+  fifo.drop(1)
+  await collectGarbage()
+  collectYoungGarbage()
+  const before = process.memoryUsage().arrayBuffers
+  fill(5)
+  fifo.drop(5)
+  collectYoungGarbage()
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(itemBytes)
 })
 
 test('dropping items equals shifting them, also beyond the end', () => {

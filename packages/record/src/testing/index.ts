@@ -14,3 +14,10 @@ export async function collectGarbage(): Promise<void> {
   // A background thread frees the buffers that a collection has found. The next collection waits for that thread.
   collect()
 }
+
+/** Scavenges V8's young generation until all that is alive in it has been promoted, and its dead buffers are freed. */
+export function collectYoungGarbage(): void {
+  setFlagsFromString('--expose-gc')
+  const collect = runInNewContext('gc') as (options: { type: 'minor' }) => void
+  for (let i = 0; i < 3; i++) collect({ type: 'minor' })
+}
