@@ -122,7 +122,7 @@ export function checkRecordParts(record: RecordInput): number {
     const message = `createTime: ${shownNumber(createTime)} is no whole number of ms since 1970`
     throw new MillraceError('INVALID_ARGUMENT', message)
   }
-  if (contentType !== undefined && contentType !== lastContentType) checkContentType(contentType)
+  if (contentType !== undefined && !isContentType(contentType)) throw contentTypeError(contentType)
   if (headers === undefined || headers.length === 0) return 0
   return checkHeaders(headers)
 }
@@ -130,14 +130,18 @@ export function checkRecordParts(record: RecordInput): number {
 /** Caches the last validated content type, because producers usually repeat it. */
 let lastContentType = ''
 
-function checkContentType(contentType: string): void {
-  if (contentType.length > LIMITS.contentTypeBytesMax) {
-    throw tooLarge('content type bytes', contentType.length, 'contentTypeBytesMax')
-  }
-  if (!/^[\x20-\x7e]*$/.test(contentType)) {
-    throw new MillraceError('INVALID_ARGUMENT', `content type ${JSON.stringify(contentType)}: not printable ASCII`)
-  }
-  lastContentType = contentType
+/** Whether the text is printable ASCII within `LIMITS.contentTypeBytesMax`. */
+export function isContentType(text: string): boolean {
+  if (text === lastContentType) return true
+  if (text.length > LIMITS.contentTypeBytesMax || !/^[\x20-\x7e]*$/.test(text)) return false
+  lastContentType = text
+  return true
+}
+
+function contentTypeError(text: string): MillraceError {
+  return text.length > LIMITS.contentTypeBytesMax
+    ? tooLarge('content type bytes', text.length, 'contentTypeBytesMax')
+    : new MillraceError('INVALID_ARGUMENT', `content type ${JSON.stringify(text)}: not printable ASCII`)
 }
 
 function checkHeaders(headers: readonly RecordHeader[]): number {

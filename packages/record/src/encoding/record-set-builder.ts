@@ -14,6 +14,7 @@ import {
   checkRecordBytes,
   checkRecordParts,
   type FlowName,
+  isContentType,
   NO_HEADERS,
   RecordFlag,
   type RecordHeader,
@@ -156,7 +157,8 @@ export class RecordSetBuilder {
   /**
    * Adds record `i` of another record set. Its id and headers are copied as they are encoded, and are not validated.
    *
-   * @returns false if the record does not fit, in which case nothing has changed
+   * @returns false, with nothing changed, if the record does not fit or has a content type that `add` refuses. Another
+   * encoder may have stored one, because a broker does not open the values of an append.
    * @throws CORRUPT_BATCH if `from` is malformed
    */
   copy(from: RecordSetReader, i: number): boolean {
@@ -169,6 +171,7 @@ export class RecordSetBuilder {
       partOf: from.partOf(i),
     }
     if (this.#count >= LIMITS.recordsPerSetMax || !this.acceptsTime(record.createTime)) return false
+    if (!isContentType(record.contentType)) return false
     const mark = this.#headers.length
     const headerCount = from.copyHeaders(i, this.#headers)
     // The first id and the first header each need a placeholder for every earlier record.

@@ -271,6 +271,24 @@ describe('copy', () => {
     expect([0, 1, 0].map(i => builder.copy(from, i))).toEqual([true, false, true])
     expect(builder.build()).toEqual(encodeRecordSet([short, short]))
   })
+
+  test.each([
+    ['too long', 'x'.repeat(LIMITS.contentTypeBytesMax + 1)],
+    ['not ASCII', '€'.repeat(100)],
+  ])("refuses a record whose content type, from another producer's encoder, is %s", (_, contentType) => {
+    const plain = { value: 'v', createTime: 1 }
+    const set = fromBinary(RecordSetSchema, encodeRecordSet([plain, { ...plain, contentType: 'a' }]).bytes)
+    const block = toBinary(ValueBlockSchema, {
+      ...fromBinary(ValueBlockSchema, set.block),
+      contentTypes: [contentType],
+    })
+    const from = new RecordSetReader(toBinary(RecordSetSchema, { ...set, block, blockLength: block.length }))
+    const builder = new RecordSetBuilder()
+
+    expect(from.contentType(1)).toBe(contentType)
+    expect([1, 0].map(i => builder.copy(from, i))).toEqual([false, true])
+    expect(builder.build()).toEqual(encodeRecordSet([plain]))
+  })
 })
 
 describe('limits', () => {
