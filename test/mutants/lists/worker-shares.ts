@@ -64,6 +64,12 @@ export const WORKER_SHARES: readonly Mutant[] = [
     'stays near the scan',
   ),
   mutant(
+    'scan-follows-new-keys',
+    'each rare key moves the scan on by its lead',
+    { file: `${GROUPS}/dispatch/dispatcher.ts`, from: 'offsets[offsets.length >> 1]!', to: 'offsets.at(-1)!' },
+    'do not draw the scan away',
+  ),
+  mutant(
     'scan-ignores-idle-handlers',
     'a record waits behind hot keys although handlers are idle',
     { file: DEMAND, from: '0 : holders.parallelismOf(member)', to: '0 : handlers' },
@@ -78,7 +84,7 @@ export const WORKER_SHARES: readonly Mutant[] = [
   mutant(
     'scan-ignores-other-partitions',
     'a moved key waits for the whole backlog of its earlier partition',
-    { file: `${GROUPS}/dispatch/dispatcher.ts`, from: 'this.#moved?.awaitsScan === true', to: 'false' },
+    { file: `${GROUPS}/dispatch/dispatcher.ts`, from: 'this.#moved?.awaitedEnd ?? 0', to: '0' },
     'a key in an added partition waits',
     DEMAND_TESTS,
   ),

@@ -47,6 +47,13 @@ test.each([
   expect(utilisation(result, workers)).toBeGreaterThan(0.9)
 })
 
+test.each([4, 16])('with %i members, keys that occur once do not draw the scan away from the others', count => {
+  const keys = drawnKeys(1_000, offset => (offset % 5_000 === 0 ? HOT + offset : undefined))
+  const result = runFleet({ keys, workers: fleet(count, 1) })
+  expect(result.deferred).toBe(0)
+  expect(result.spread).toBeLessThan(CACHED_OFFSETS)
+})
+
 test('a slow member passes on the keys that fall behind', () => {
   const workers = [...fleet(15, 1), ...fleet(1, 50)]
   const { handledMs, ms } = runFleet({ keys: drawnKeys(1_000), workers })

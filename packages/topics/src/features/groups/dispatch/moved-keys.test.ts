@@ -24,7 +24,7 @@ test('a parked record that is released waits for a partition that was told that 
   // The record is parked. The other partition asks for another key, and from then on for none.
   next = undefined
   const question = { partition: 0, from: 1, keys: [OTHER_KEY], times: [2_000] }
-  expect(moved.answer(question, Number.POSITIVE_INFINITY, view).isOver).toBe(true)
+  expect(moved.answer(question, Number.POSITIVE_INFINITY, 0, view).isOver).toBe(true)
 
   next = 0
   expect(moved.mayStart(KEY, 0)).toBe(false)

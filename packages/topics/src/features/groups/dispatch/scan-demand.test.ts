@@ -1,5 +1,5 @@
 import { partitionOf } from '@millrace/record'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { PartitionHistory } from '../../../placement/partition-history.ts'
 import type { GroupChange } from '../state/consumer-change.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
@@ -38,16 +38,28 @@ test('the scan stays a lead ahead of the hand-outs', () => {
   const group = backlog()
   expect(group.scan()).toBe(leadOffsets())
   group.apply({ starts: group.dispatcher.plan([MEMBER], new Set(), 3) })
-  expect(group.scan()).toBe(leadOffsets() + MEMBER.room - 1)
+  expect(group.scan()).toBe(leadOffsets() + MEMBER.room / 2)
 })
 
-test('the scan continues while a key in an added partition waits for it', () => {
-  const moved = new MovedKeys(0, new PartitionHistory(2, [{ partitions: 1, timestamp: 1_000 }]))
-  const group = backlog(moved)
-  expect(group.scan()).toBe(leadOffsets())
-  const question = { partition: 0, from: 1, keys: [MOVED_KEY], times: [2_000] }
-  moved.answer(question, 500, { timeOf: () => 500, timeMs: 2_000 })
-  expect(group.scan()).toBeGreaterThan(2 * leadOffsets())
+describe('a key in an added partition waits for the scan', () => {
+  const end = 3 * leadOffsets()
+
+  function queried() {
+    const moved = new MovedKeys(0, new PartitionHistory(2, [{ partitions: 1, timestamp: 1_000 }]))
+    const group = backlog(moved)
+    expect(group.scan()).toBe(leadOffsets())
+    const question = { partition: 0, from: 1, keys: [MOVED_KEY], times: [2_000] }
+    moved.answer(question, 500, end, { timeOf: () => 500, timeMs: 2_000 })
+    return { moved, group }
+  }
+
+  test('which continues to where the log ended at the query', () => {
+    expect(queried().group.scan()).toBe(end)
+  })
+
+  test('until a seek', () => {
+    expect(backlog(queried().moved).scan()).toBe(leadOffsets())
+  })
 })
 
 test('suspected poison records, which start one at a time, do not count as work for idle handlers', () => {

@@ -17,14 +17,14 @@ export interface Demand {
 
 /** The scan's position, and the records that it has queued. */
 export interface Scanned {
-  /** The distance from the highest offset that was handed out to the scan. */
+  /** The distance from the front of the hand-outs to the scan. */
   readonly aheadOffsets: number
   /** Number of records and keys that any member could get. */
   readonly readyCount: number
   readonly holders: Pick<Holders, 'parallelism' | 'parallelismOf' | 'firstQueued'>
 }
 
-/** Simulations lower the lead, and with it the number of keys that counts as few. */
+/** A group has few keys if it has less than one for so many offsets of the lead. Simulations lower the lead. */
 const LEAD_OFFSETS_PER_KEY = 128
 
 /** How far the scan stays ahead of the hand-outs: as many offsets as all members together can hold. */
