@@ -129,6 +129,16 @@ export const BLOCKED_KEYS: readonly Mutant[] = [
     [PAUSE_TESTS, 'a seek keeps a pause'],
   ),
   mutant(
+    'list-waits-for-all-keys',
+    "a busy leader's part of a list comes too late",
+    {
+      file: 'broker/features/groups/keys/record-keys.ts',
+      from: 'if (performance.now() >= deadline) return\n',
+      to: '\n',
+    },
+    ['broker/features/groups/keys/record-keys.test.ts', 'has all records in time'],
+  ),
+  mutant(
     'drop-selects-by-hash',
     "a drop by key removes another key's records",
     { file: 'broker/features/groups/keys/record-keys.ts', from: ' && Buffer.compare(stored, key) === 0', to: '' },

@@ -26,7 +26,7 @@ import { groupMessage } from './group-message.ts'
 import { cursorOf } from './group-moves.ts'
 import { addKafkaMembers, kafkaMembersOf } from './kafka-member-view.ts'
 import { largestBlockedKey } from './keys/blocked-keys.ts'
-import { addKeys } from './keys/record-keys.ts'
+import { addKeys, keysDeadline } from './keys/record-keys.ts'
 import { type Holders, type OpenRecord, openRecordMessage, openRecords } from './open-records.ts'
 import { frameOf, timestampOf } from './record-timestamp.ts'
 
@@ -38,13 +38,14 @@ const SHOWN_MAX = 20
 const CONCURRENT_PARTITIONS = 8
 
 export const describeGroup: ScatterGatherMethod<typeof GroupService.method.describeGroup> = {
-  handle: async (context, request) => {
+  handle: async (context, request, call) => {
     const { topic, group } = await findGroup(context, request)
+    const lists = request.withoutRecords ? undefined : { keysDeadline: keysDeadline(call) }
     const viewsOf = ({ partition }: PartitionInfo): (GroupPartition | Promise<GroupPartition>)[] => {
       const local = context.topics.partition(topic.name, partition)
       if (local?.core.halt)
         return [create(GroupPartitionSchema, { partition, haltReason: local.core.halt.error.message })]
-      return local?.core.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []
+      return local?.core.leading ? [partitionView(context, group, local, lists)] : []
     }
     const partitions: GroupPartition[] = []
     for (let at = 0; at < topic.partitions.length; at += CONCURRENT_PARTITIONS) {
@@ -85,11 +86,12 @@ export function othersUnlessWhole(
   return answered.length === context.topics.describe(topic).partitions.length ? [] : otherNodes(context)
 }
 
+/** @param lists how to list records; undefined to list none */
 async function partitionView(
   context: BrokerContext,
   group: ConsumerGroupInfo,
   partition: Partition,
-  withRecords: boolean,
+  lists: { readonly keysDeadline: number } | undefined,
 ): Promise<GroupPartition> {
   const { host } = partition.groups
   const state = host.state(group.id)
@@ -126,12 +128,16 @@ async function partitionView(
   if (isWindowStuck)
     view.blockingKey =
       (await largestBlockedKey(partition, group)) ?? create(BlockedKeySchema, { records: view.deferred })
-  if (!withRecords) return view
+  if (lists === undefined) return view
   view.handedOutRecords = shown(held.toSorted((a, b) => a.sinceMs! - b.sinceMs!))
   view.waitingRecords = shown(waiting)
   view.parkedRecords = shown(parked)
   view.failed = shown(open.filter(({ state: of }) => of !== HANDED_OUT)).map(({ record }) => record!)
-  await addKeys(partition, [...view.handedOutRecords, ...view.waitingRecords, ...view.parkedRecords])
+  await addKeys(
+    partition,
+    [...view.handedOutRecords, ...view.waitingRecords, ...view.parkedRecords],
+    lists.keysDeadline,
+  )
   return view
 }
 

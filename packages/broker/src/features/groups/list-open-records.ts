@@ -17,10 +17,10 @@ import { yieldIfDue } from '../../base/support/yield-if-due.ts'
 import { onAllNodes } from '../../core/calls/routing.ts'
 import type { Row } from '../../core/calls/row.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import { ANSWER_MS, type ScatterGatherMethod } from '../../core/cluster/node-call.ts'
+import { ANSWER_MS, type HandledCall, type ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { findGroup, type GroupInTopic } from './group-admin.ts'
 import { holdersOf, othersUnlessWhole } from './group-view.ts'
-import { addKeys, assertKeyCalls, withKey } from './keys/record-keys.ts'
+import { addKeys, assertKeyCalls, keysDeadline, withKey } from './keys/record-keys.ts'
 import { FailureReasons, openRecordMessage, openRecords } from './open-records.ts'
 
 type Method = typeof GroupService.method.listOpenRecords
@@ -60,7 +60,8 @@ export function listOpenRecords(): Row<Method> {
 }
 
 const gatherPage: ScatterGatherMethod<Method> = {
-  handle: async (context, request) => listHere(context, await findGroup(context, request), request, sizeOf(request)),
+  handle: async (context, request, call) =>
+    listHere(context, await findGroup(context, request), request, sizeOf(request), call),
   others: (context, { partitions }, { topic }) => othersUnlessWhole(context, topic, partitions),
   join: (context, request, answers) => {
     const topic = context.topics.describe(request.topic)
@@ -139,13 +140,16 @@ async function listHere(
   { topic, group }: GroupInTopic,
   { state: wanted, error, member, afterPartition, afterOffset, key }: ListOpenRecordsRequest,
   size: number,
+  call: HandledCall,
 ): Promise<ListOpenRecordsResponse> {
   const isFirstPage = afterPartition === undefined
   const hasReason = reasonMatcher(error, 'codes')
   const reasons = new FailureReasons()
   const records: OpenRecordMessage[] = []
   const partitions: number[] = []
-  for (const partition of await confirmedPartitions(context, topic)) {
+  const led = await confirmedPartitions(context, topic)
+  const deadline = keysDeadline(call)
+  for (const partition of led) {
     await yieldIfDue()
     if (!partition.core.leading) continue
     const number = partition.partition
@@ -167,7 +171,7 @@ async function listHere(
       .sort((a, b) => a.offset - b.offset)
     const page = matching.slice(0, size + 1 - records.length)
     const messages = page.map(record => openRecordMessage(number, record, holders))
-    await addKeys(partition, messages)
+    await addKeys(partition, messages, deadline)
     records.push(...messages)
   }
   return create(ListOpenRecordsResponseSchema, {

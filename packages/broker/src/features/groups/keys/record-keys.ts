@@ -1,36 +1,61 @@
 /** The keys of a consumer group's records, for lists and filters. The group's state has only hashes, so they are read from the log. */
 import { ConsumerGroupChangeSchema, type OpenRecord as OpenRecordMessage } from '@millrace/proto'
+import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
 import { type ConsumerGroupInfo, type ConsumerGroupState, keyIdOf } from '@millrace/topics/consumers'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
+import type { HandledCall } from '../../../core/cluster/node-call.ts'
 import type { OpenRecord } from '../open-records.ts'
 
 const KEYS = ConsumerGroupChangeSchema.field.pauses
 
 /** Longer keys are left out of lists, which would otherwise have no bound in bytes. */
 export const LISTED_KEY_BYTES_MAX = 1_024
+/** On a busy node, each read waits for several turns of the event loop. */
+const CONCURRENT_READS = 4
+/** Another node waits one second for its part of a list, and the SDK three seconds for the whole. */
+const READING_MS = { forwarded: 500, own: 1_000 }
+
+/** When a node stops reading keys for its part of a list. If that part came late, its records would be missing too. */
+export function keysDeadline({ forwarded }: Pick<HandledCall, 'forwarded'>): number {
+  return performance.now() + (forwarded ? READING_MS.forwarded : READING_MS.own)
+}
 
 /** @throws MillraceError UNSUPPORTED or CHANGE_IN_PROGRESS unless all nodes know calls by key */
 export function assertKeyCalls({ topics }: BrokerContext): void {
   topics.level.assert(KEYS)
 }
 
-/** The keys to list, by offset. There are none while an earlier node might pass them on to any caller. */
+/**
+ * The keys to list, by offset. There are none while an earlier node might pass them on to any caller.
+ * @param deadline no read begins after this time
+ */
 export async function listedKeys(
   { groups }: Partition,
   offsets: readonly number[],
+  deadline: number = Number.POSITIVE_INFINITY,
 ): Promise<ReadonlyMap<number, Uint8Array>> {
   const keys = new Map<number, Uint8Array>()
-  if (!groups.hasKeyCalls) return keys
+  if (!groups.hasKeyCalls || performance.now() >= deadline) return keys
   const ascending = offsets.toSorted((a, b) => a - b)
-  for await (const [offset, key] of groups.readKeys(ascending, true))
-    if (key != null && key.length <= LISTED_KEY_BYTES_MAX) keys.set(offset, key)
+  const length = Math.ceil(ascending.length / CONCURRENT_READS)
+  const readPart = async (part: number): Promise<void> => {
+    for await (const [offset, key] of groups.readKeys(ascending.slice(part * length, (part + 1) * length), true)) {
+      if (key != null && key.length <= LISTED_KEY_BYTES_MAX) keys.set(offset, key)
+      if (performance.now() >= deadline) return
+    }
+  }
+  await Promise.all(Array.from({ length: CONCURRENT_READS }, (_, part) => readPart(part)))
   return keys
 }
 
-export async function addKeys(partition: Partition, records: readonly OpenRecordMessage[]): Promise<void> {
+export async function addKeys(
+  partition: Partition,
+  records: readonly OpenRecordMessage[],
+  deadline?: number,
+): Promise<void> {
   const offsetOf = ({ record }: OpenRecordMessage): number => Number(record!.offset)
-  const keys = await listedKeys(partition, records.map(offsetOf))
+  const keys = await listedKeys(partition, records.map(offsetOf), deadline)
   for (const record of records) {
     const key = keys.get(offsetOf(record))
     if (key !== undefined) record.key = key

@@ -68,7 +68,8 @@ export interface RecordReport {
 
 /**
  * A key in a list. It is absent if the record has none or is erased, above 1,024 bytes, below feature level 22, and for
- * callers that may neither read the topic nor consume it as this group.
+ * callers that may neither read the topic nor consume it as this group. A node also leaves out the keys of records that
+ * it cannot read within about half a second, so that the list is not late. A shorter page then has more of them.
  */
 export interface ListedKey {
   /** The key, if it is UTF-8 text. */

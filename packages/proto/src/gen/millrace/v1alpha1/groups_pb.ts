@@ -1902,7 +1902,7 @@ export type OpenRecord = Message<"millrace.v1alpha1.OpenRecord"> & {
 
   /**
    * Absent below feature level 22, above 1,024 bytes, for an erased record, and for callers that may neither read the
-   * topic nor consume it as this group.
+   * topic nor consume it as this group. Also absent if reading it would delay a list by more than about half a second.
    *
    * @generated from field: optional bytes key = 7;
    */
