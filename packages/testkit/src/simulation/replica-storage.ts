@@ -177,9 +177,14 @@ export class ReplicaStorage {
     )
   }
 
-  /** The node removes a group whose log is damaged. The store must not refuse for any other reason. */
+  /**
+   * The node removes a group whose log is damaged, and dropping a removed replica's log ends its pending requests. The
+   * store must not refuse for any other reason.
+   */
   #refused(error: unknown): void {
-    if (error instanceof LogError && error.code === 'DAMAGED') return
+    const { group, id } = this.#replica
+    const code = error instanceof LogError ? error.code : undefined
+    if (code === 'DAMAGED' || (code === 'CLOSED' && !group.replicas.has(id))) return
     this.#world.fail(
       new Violation('the store accepts what continues the log', `${this.#replica.name}: ${String(error)}`),
     )
