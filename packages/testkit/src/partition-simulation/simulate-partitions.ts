@@ -60,7 +60,8 @@ export async function simulatePartitions(
     await new Promise(resolve => setImmediate(resolve))
   } finally {
     process.off('uncaughtException', fail).off('unhandledRejection', fail)
-    for (const restore of restores) restore()
+    // In reverse, because a plan may replace one limit twice.
+    for (const restore of restores.toReversed()) restore()
   }
   const fingerprint = `${world.nowMs} ${world.random.next()}`
   return { failure: world.failure, counts: world.counts, fingerprint, history: history ?? [] }
