@@ -29,9 +29,9 @@ export function storyOf(plan: Plan, recorder: Recorder, struck: readonly Struck[
       const answer = answerText(attempt, recorder.history)
       return { beganMs, text: `${seconds(endedMs)}  call ${id}, ${way} ${caller}: ${requestText(request)} → ${answer}` }
     }),
-    ...handlingsAbout(recorder, about).map(({ worker, record, beganMs, endedMs, ending, confirmedMs, isLost }) => {
+    ...handlingsAbout(recorder, about).map(({ worker, record, beganMs, endedMs, ending, confirmedMs, lostMs }) => {
       const settled = Number.isFinite(confirmedMs) ? `, confirmed at ${seconds(confirmedMs).trim()}` : ''
-      const end = `${ending ?? 'no end'}${isLost ? ', refused as lost' : settled}`
+      const end = `${ending ?? 'no end'}${lostMs === undefined ? settled : ', refused as lost'}`
       return { beganMs, text: `${seconds(endedMs)}  worker ${worker} runs ${placeText(record)} → ${end}` }
     }),
     ...struck.map(({ fault, beganMs, host }) => ({

@@ -149,8 +149,8 @@ export interface Handling {
   ending?: Ending
   /** When the cluster confirmed the settlement. */
   confirmedMs: number
-  /** Whether the cluster refused the settlement, because the worker no longer had the record. */
-  isLost?: boolean
+  /** When the cluster refused the settlement, because the worker no longer had the record. */
+  lostMs?: number | undefined
   /** Whether a restore may have undone the handling. It then explains other events, and is not judged. */
   readonly isUncertain?: boolean
 }

@@ -139,7 +139,7 @@ async function consume(shift: Shift, caller: CallerPlan): Promise<void> {
 
 function noteSettled({ scene: { recorder }, id }: Shift, handling: Handling, isLost: boolean): void {
   const { partition, offset } = handling.record
-  if (isLost) handling.isLost = true
+  if (isLost) handling.lostMs = recorder.nowMs
   else handling.confirmedMs = recorder.nowMs
   recorder.world.log(`worker ${id} has ${isLost ? 'lost' : 'settled'} ${partition}/${offset}`)
 }
@@ -168,7 +168,7 @@ async function poll(shift: Shift, firstNode: number): Promise<void> {
       const [answer] = await ask<{ lost: string[] }>(`${path}/${group}/settle`, { body: { [list]: [line.receipt] } })
       noteSettled(shift, handling, answer!.lost.length > 0)
       // The later records of the key may be gone with this one. The leases of the others run out.
-      if (handling.isLost || ['nack', 'release', 'pauseKey'].includes(list)) return
+      if (handling.lostMs !== undefined || ['nack', 'release', 'pauseKey'].includes(list)) return
     }
   }
   while (!over.aborted)

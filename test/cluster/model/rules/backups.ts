@@ -48,8 +48,10 @@ export function cutBack(history: History, backup: Backup): History {
   const attempts = history.attempts.map(attempt => (attempt.endedMs < cutMs ? attempt : unanswered(attempt)))
   const handlings = history.handlings.flatMap((handling): Handling | [] => {
     if (handling.beganMs > backup.endedMs) return []
-    if (handling.endedMs >= cutMs) return { ...handling, isUncertain: true, isLost: false }
-    return { ...handling, confirmedMs: handling.confirmedMs < cutMs ? handling.confirmedMs : Number.POSITIVE_INFINITY }
+    if (handling.endedMs >= cutMs) return { ...handling, isUncertain: true, lostMs: undefined }
+    if ((handling.lostMs ?? handling.confirmedMs) < cutMs) return { ...handling }
+    // A settlement in the backup may have been repeated, and refused because of a seek that is not in it.
+    return { ...handling, confirmedMs: Number.POSITIVE_INFINITY, lostMs: undefined }
   })
   const cut = backup.answer.cut!
   const letters = history.letters.filter(({ raftGroup, index }) => index <= cut.get(raftGroup)!)

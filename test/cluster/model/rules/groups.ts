@@ -219,8 +219,8 @@ function maySkip(part: GroupPartition, record: StoredRecord, fromMs: number, toM
 }
 
 /** HTTP also reports a receipt as lost that a former leader has settled during the same call. */
-function mayBeDone({ ending, isLost, leaseMs }: Job): boolean {
-  return DONE.includes(ending) && (isLost !== true || leaseMs !== undefined)
+function mayBeDone({ ending, lostMs, leaseMs }: Job): boolean {
+  return DONE.includes(ending) && (lostMs === undefined || leaseMs !== undefined)
 }
 
 /** This rule holds only at the end, when all parked records were retried. @param isExcused for keys that may be paused */

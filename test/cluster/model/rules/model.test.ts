@@ -257,7 +257,7 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
     'wait',
     s => [s.handle(s.append()), s.append(), s.wait({ latestOf: 'k' }), s.handle(s.log.records[1]!)],
   ],
-  'a skipped job': ['groups', s => s.handle(s.append(), { isLost: true, confirmedMs: NEVER })],
+  'a skipped job': ['groups', s => s.handle(s.append(), { lostMs: 0, confirmedMs: NEVER })],
   'a lost commit': [
     'commits',
     s => [
@@ -303,6 +303,15 @@ describe('the model', () => {
     expect(broken(restored)).toEqual([])
     restored.topics[0]!.partitions[0]!.records.pop()
     expect(broken(restored)).toEqual(['durable'])
+  })
+
+  test.for([
+    ['before the backup', 0, ['groups']],
+    ['after the backup', Number.MAX_SAFE_INTEGER, []],
+  ] as const)('a restore keeps only the earlier refusals: an ack is refused %s', ([, lostMs, expected]) => {
+    const story = new Story()
+    story.handle(story.append(), { lostMs, confirmedMs: NEVER })
+    expect(broken(cutBack(story, story.backUp(story.entry.index)))).toEqual(expected)
   })
 
   test('names only guarantees that the manual gives', () => {
