@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { create, type DescMethod, toBinary } from '@bufbuild/protobuf'
 import { Code, ConnectError, createClient, type Transport } from '@connectrpc/connect'
-import { createConnectTransport, createGrpcTransport } from '@connectrpc/connect-node'
+import { createConnectTransport, createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node'
 import {
   createAuthority,
   createClientCertificate,
@@ -19,6 +19,7 @@ import {
   type Issued,
   openAuthority,
 } from '@millrace/certificates'
+import { allowLateIteration } from '@millrace/connect-stream'
 import { Credentials, hashToken, newToken, signerKeyBytes } from '@millrace/credentials'
 import { signStreamToken } from '@millrace/credentials/sign-stream-token'
 import { APIS, type Api, KafkaError } from '@millrace/kafka'
@@ -203,18 +204,26 @@ function anotherThan(need: Permission): Permission {
 
 type MakeTransport = typeof createConnectTransport | typeof createGrpcTransport
 
+/** Over TLS, connect-node needs the same workaround as the SDK. */
+class Sessions extends Http2SessionManager {
+  override async request(...request: Parameters<Http2SessionManager['request']>) {
+    return allowLateIteration(await super.request(...request))
+  }
+}
+
 function transport(
   make: MakeTransport,
   { token, certificate, localAddress }: Sent,
   baseUrl = node.url,
   httpVersion = '2',
 ): Transport {
+  const nodeOptions = { ca: ca.cert, ...certificate, ...(localAddress !== undefined && { localAddress }) }
   return make({
     baseUrl,
     httpVersion: httpVersion as '2',
     // Otherwise hundreds of unauthenticated connections stay open, and the node evicts one that is in use.
-    idleConnectionTimeoutMs: 1_000,
-    nodeOptions: { ca: ca.cert, ...certificate, ...(localAddress !== undefined && { localAddress }) },
+    sessionManager: new Sessions(baseUrl, { idleConnectionTimeoutMs: 1_000 }, nodeOptions),
+    nodeOptions,
     interceptors: [
       next => request => {
         if (token !== undefined) request.header.set('authorization', `Bearer ${token}`)
