@@ -83,9 +83,11 @@ export class ReusedFlowId implements Workload {
     // The partition keeps its jobs for longer than the flow is remembered.
     if (end === 'cancel' && !replacesTopic && random.chance(0.5))
       random.pick(partitions).throttledUntilMs = world.nowMs + 2 * RESULT_LIMITS.endedFlowMs
+    const expiryMs = world.nowMs + RESULT_LIMITS.endedFlowMs
     if (end === 'finish') await this.#finish()
     else if (end !== 'none') await this.#cancel(round, end === 'cancel with jobs')
-    if (replacesTopic) await this.#cluster.replaceOtherTopic()
+    const isIdTaken = end === 'cancel with jobs' && (await this.#appendLate(round, expiryMs))
+    if (replacesTopic || isIdTaken) await this.#cluster.replaceOtherTopic()
     else await this.#until('its id to be free', flow => flow === undefined)
   }
 
@@ -127,19 +129,21 @@ export class ReusedFlowId implements Workload {
   }
 
   async #cancel({ name, after }: Round, cancelJobs: boolean): Promise<void> {
-    const { world } = this.#cluster
-    const expiryMs = world.nowMs + RESULT_LIMITS.endedFlowMs
     const scope = cancelJobs ? { cancels: after, rights: ['*'] } : { cancels: [], rights: [] }
     const request = { $typeName: 'millrace.v1alpha1.EndFlowRequest', ...FLOW, finish: false, cancelJobs } as const
     if (cancelJobs) this.#cancelled.add(name)
     await this.#call(this.#home, ({ results }) => results.flows.end({ ...request, ...scope }))
-    if (!cancelJobs) return
+  }
+
+  /** @returns whether the job was stored. It has then arrived after the flow's expiry, and begins a new flow with the id */
+  async #appendLate({ name }: Round, expiryMs: number): Promise<boolean> {
     const isStored = await this.#append(name)
     invariant(
-      !isStored || world.nowMs >= expiryMs,
+      !isStored || this.#cluster.world.nowMs >= expiryMs,
       'a flow that was cancelled with its jobs takes no new ones',
       () => name,
     )
+    return isStored
   }
 
   #checkCancels(committed: Committed): void {
