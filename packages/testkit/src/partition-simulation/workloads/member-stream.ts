@@ -91,8 +91,12 @@ export class MemberStream {
       const { id } = this.#group
       // The answer about a record that is settled already stays true if a seek overtakes it.
       const state = this.#to.partition.state.consumers.get(id)
-      for (const { fence, offsets } of settlements.filter(({ outcome }) => outcome === 'done'))
-        for (const offset of offsets) if (!state?.isSettled(offset)) this.#done.add(`${fence}/${offset}`)
+      for (const { fence, offsets, outcome } of settlements)
+        for (const offset of offsets) {
+          // A member returns a record that a cancel has taken, even after it has called it done.
+          if (outcome !== 'done') this.#done.delete(`${fence}/${offset}`)
+          else if (!state?.isSettled(offset)) this.#done.add(`${fence}/${offset}`)
+        }
       consumers.noteActivity(id, member)
       credit.left = room
       for (const { fence, offset } of begun) consumers.begun(id, member, fence, [offset])
