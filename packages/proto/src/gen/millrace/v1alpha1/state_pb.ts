@@ -1785,7 +1785,7 @@ export type ConsumerGroupChange = Message<"millrace.v1alpha1.ConsumerGroupChange
   deadlines: MemberDeadline[];
 
   /**
-   * The name of the group. Only while the partition has jobs of flows, which know groups by their names.
+   * The name of the group, by which flows know it. Up to 0.6.0, only while the partition had jobs of flows.
    *
    * @generated from field: string name = 13;
    */

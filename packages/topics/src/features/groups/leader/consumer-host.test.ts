@@ -1,7 +1,8 @@
 /** The consumer groups of a partition on its leader, over a group whose entries the test commits. */
-import { keyHash, MillraceError, partitionOf, RecordSetBuilder } from '@millrace/record'
+import { encodeRecordSet, keyHash, MillraceError, partitionOf, RecordSetBuilder } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
+import { proposeCommand } from '../../../partition/propose-command.ts'
 import { PartitionHistory } from '../../../placement/partition-history.ts'
 import { batch, PartitionFixture } from '../../../testing/partition-fixture.ts'
 import { NO_FLOWS } from '../../../testing/topics-options.ts'
@@ -203,6 +204,26 @@ test('a group begins to read at its start, and new records join the disk write o
   expect([at.group.proposals.length, one.take()]).toEqual([2, []])
   await settle()
   expect(one.take()).toEqual([3, 4])
+})
+
+test('the first job of a partition is not handed out if the cancel of its flow is in flight before it', async () => {
+  const one = new Member(1, 10)
+  host.join(GROUP, one, 0, [])
+  await settle()
+  const home = { topic: 'reports', topicId: 2n }
+  const flows = [{ id: 'import', cancelGroups: [GROUP.name], untilTime: 1_000_000n }]
+  const commands = [
+    { case: 'bindTopic', value: home },
+    { case: 'closeJobs', value: { ...home, flows } },
+  ] as const
+  const stored = commands.map(command => proposeCommand(at.replica.core, { case: 'results', value: { command } }))
+  const job = { value: 'v', createTime: 0, partOf: { topic: home.topic, id: 'import' } }
+  at.append(batch('', { payload: encodeRecordSet([job, { value: 'v', createTime: 0 }]).bytes, count: 2 }))
+  await Promise.resolve()
+  // The hand-out is planned before any of them is applied.
+  expect(at.group.proposals).toHaveLength(4)
+  await Promise.all([settle(), ...stored])
+  expect(one.take()).toEqual([1])
 })
 
 test('a key belongs to one member until its records are settled', async () => {

@@ -36,7 +36,6 @@ export interface ResultsOfJobs {
     isNodeCrowded?: boolean,
   ): boolean
   readonly counted: { readonly has: GroupOutbox['hasCounted'] }
-  needsGroupNames(level: number): boolean
 }
 
 /** The erased and compacted records. `ErasureState` implements it. */

@@ -91,7 +91,7 @@ export interface GroupCommit extends CommittedPosition, CommitFence {
 
 export interface GroupChange {
   readonly group: number
-  /** The consumer group's name. Present only while the partition has flow jobs. */
+  /** The consumer group's name. Absent in entries below level 16, and in most that 0.6.0 wrote. */
   readonly name?: string | undefined
   /**
    * The consumer group's epoch, which a seek or reset raises. A change from another epoch is ignored, unless it creates

@@ -38,7 +38,7 @@ import {
 } from './flow-changes.ts'
 import { flowsIn } from './flow-names.ts'
 import { type Target, targetKey } from './outbox.ts'
-import { JOB_ENDS_LEVEL, RESULTS_LEVEL } from './result-levels.ts'
+import { RESULTS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 import { ResultTables } from './result-tables.ts'
 
@@ -127,14 +127,6 @@ export class PartitionResults {
     if (flow === undefined) return undefined
     const message = `partOf: flow ${flow.id} of ${flow.topic} was cancelled with its jobs, and takes no new ones; give the new flow another id`
     return new MillraceError('INVALID_ARGUMENT', message, { details: { flowTopic: flow.topic, flowId: flow.id } })
-  }
-
-  /**
-   * Whether log entries must identify consumer groups by name as well as by id. Needed while the partition tracks jobs
-   * of flows, because flows refer to groups by name.
-   */
-  needsGroupNames(level: number): boolean {
-    return level >= JOB_ENDS_LEVEL && (this.tables.jobs.size > 0 || !this.tables.cancelled.isEmpty)
   }
 
   /** @returns whether the next checkpoint must be a full one */
