@@ -20,6 +20,8 @@ interface Written {
 
 export interface Committed {
   readonly term: Term
+  /** The term of the leader that first committed the entry. It is higher than `term` for an entry of an earlier leader. */
+  readonly commitTerm: Term
   readonly chain: number
   readonly command: number
   readonly configuration: Configuration | undefined
@@ -65,6 +67,11 @@ export class GroupHistory {
 
   committed(index: LogIndex): Committed | undefined {
     return this.#committed[index - this.initialIndex - 1]
+  }
+
+  /** The last index that leaders of terms below `term` have committed. The leader of `term` must have that entry. */
+  committedBefore(term: Term): LogIndex {
+    return this.initialIndex + this.#committed.findLastIndex(({ commitTerm }) => commitTerm < term) + 1
   }
 
   /** Records the next committed entry. */

@@ -102,7 +102,7 @@ function checkLeader(observed: Observed, history: GroupHistory, now: GroupStatus
     'a leader has its own term on disk',
     () => `replica ${id} leads term ${now.term}, and its own vote in it is not durable`,
   )
-  const last = committedBefore(history, now.term)
+  const last = history.committedBefore(now.term)
   const term = storedTerm(observed, last)
   invariant(
     now.lastIndex >= last && (last <= now.baseIndex || term === termAt(history, last)),
@@ -132,7 +132,7 @@ function checkCommit(observed: Observed, history: GroupHistory, now: GroupStatus
         `replica ${observed.id} committed ${commit} of term ${term}, which no majority of ` +
         `${textOf(now.configuration)} holds`,
     )
-    for (let index = history.committedTo + 1; index <= commit; index++) recordCommit(observed, history, index)
+    for (let index = history.committedTo + 1; index <= commit; index++) recordCommit(observed, history, index, now.term)
   }
   const known = history.committedTo
   invariant(
@@ -153,7 +153,7 @@ function storedTerm({ core, disk }: Observed, index: LogIndex): Term | undefined
   return core.term(index) ?? disk.view.term(index)
 }
 
-function recordCommit(observed: Observed, history: GroupHistory, index: LogIndex): void {
+function recordCommit(observed: Observed, history: GroupHistory, index: LogIndex, commitTerm: Term): void {
   const term = storedTerm(observed, index)
   const written = term === undefined ? undefined : history.written(index, term)
   invariant(
@@ -162,7 +162,7 @@ function recordCommit(observed: Observed, history: GroupHistory, index: LogIndex
     () => `replica ${observed.id} committed ${index} of term ${term}, which was never written`,
   )
   const { chain, command } = written
-  history.commit({ term, chain, command, configuration: observed.disk.view.entry(index)?.config?.result })
+  history.commit({ term, commitTerm, chain, command, configuration: observed.disk.view.entry(index)?.config?.result })
 }
 
 /** The active configuration equals the one in its committed entry, and is not older than the newest applied one. */
@@ -197,13 +197,6 @@ function checkCandidate(observed: Observed, now: GroupStatus): void {
     'only voters are elected',
     () => `replica ${observed.id} was elected in term ${now.term} under ${textOf(now.configuration)}`,
   )
-}
-
-/** The last entry that was committed before a term. An outdated leader need not have entries of later terms. */
-function committedBefore(history: GroupHistory, term: number): LogIndex {
-  let last = history.committedTo
-  while ((history.committed(last)?.term ?? 0) >= term) last--
-  return last
 }
 
 function termAt(history: GroupHistory, index: LogIndex): number | undefined {
