@@ -141,13 +141,14 @@ describe('millrace log', () => {
 
   it('refuses a folder that it may not read', { tags: ['slow'] }, async context => {
     if (process.getuid?.() === 0 && spawnSync('setpriv', ['--version']).status !== 0)
-      return context.skip('not run: root may read everything, and there is no setpriv to be somebody else')
+      return context.skip('not run: root may read everything, and there is no setpriv to drop that right')
     const main = join(import.meta.dirname, '../main.ts')
     await chmod(dir, 0o000)
-    await chmod(parent, 0o755)
     const command = [process.execPath, '--conditions=millrace-source', main, 'log', 'verify', dir]
-    const asNobody = process.getuid?.() === 0 ? ['setpriv', '--reuid=65534', '--clear-groups', ...command] : command
-    const { status, stderr } = spawnSync(asNobody[0]!, asNobody.slice(1), { encoding: 'utf8' })
+    // Root drops its capabilities, but keeps its user, because another user may be unable to read the checkout.
+    const prefix = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-all', '--inh-caps=-all'] : []
+    const [program, ...args] = [...prefix, ...command]
+    const { status, stderr } = spawnSync(program!, args, { encoding: 'utf8' })
     await chmod(dir, 0o700)
     expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringMatching(/cannot read .*EACCES/) })
   })
