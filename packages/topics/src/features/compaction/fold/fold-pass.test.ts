@@ -124,16 +124,27 @@ test('records of streams stay, and so does a tombstone that hides them', async (
   expect(Buffer.from(folded.frames[0]!.bytes)).toEqual(Buffer.from(log[0]!.bytes))
 })
 
-test('a set that cannot be encoded again never brings a deleted key back', async () => {
-  const odd = encodeRecordSet([
+describe('a set that cannot be encoded again', () => {
+  const malformed = encodeRecordSet([
     { key: bytes('a'), value: '1', createTime: 1 },
     { key: bytes('b'), value: '1', createTime: 1, contentType: '~~~~' },
   ])
-  odd.bytes[Buffer.from(odd.bytes).indexOf('~~~~')] = 9
-  const log = framesOf([odd, ['a'], ['b=2']])
-  const first = await foldFrames(log.slice(0, 2))
-  const second = await foldAgain(first, log.slice(2), { tombstonesBelow: 3 })
-  expect(offsetsIn(second)).toEqual([0, 1, 2, 3])
+  malformed.bytes[Buffer.from(malformed.bytes).indexOf('~~~~')] = 9
+
+  test('never brings a deleted key back', async () => {
+    const log = framesOf([malformed, ['a'], ['b=2']])
+    const first = await foldFrames(log.slice(0, 2))
+    const second = await foldAgain(first, log.slice(2), { tombstonesBelow: 3 })
+    expect(offsetsIn(second)).toEqual([0, 1, 2, 3])
+  })
+
+  test.each([
+    ['is removed whole if it has an erased key', 'a', [2, 3]],
+    ['stays if an erased key is in another set', 'c', [0, 1, 3]],
+  ])('%s', async (_, erase, offsets) => {
+    const log = framesOf([malformed, ['c=1'], { erase }])
+    expect(offsetsIn(await foldFrames(log, { latestBelow: 0 }))).toEqual(offsets)
+  })
 })
 
 test('a damaged range of the log becomes a gap only after it was given up', async () => {
