@@ -1,6 +1,7 @@
 /** Runs a handler per delivery, several at a time, in order per key, and settles each when its handler is done. */
 import { checkField, checkNumber, checkOptions, GROUP_FIELDS } from '@millrace/record'
 import { Observable, type OperatorFunction } from 'rxjs'
+import { captureScope, type Scope } from '../base/async-context.ts'
 import type { ReceivedRecord } from '../reader/received-record.ts'
 import { type Processable, workLeft } from './delivery.ts'
 import { decodingError, type UndecodableHandler } from './undecodable.ts'
@@ -52,7 +53,11 @@ export function processEach<T, K>(
   return source =>
     new Observable(subscriber => {
       /** Unstarted deliveries, in arrival order. */
-      const waiting: { readonly delivery: Processable<T, K>; readonly orderKey: string | null }[] = []
+      const waiting: {
+        readonly delivery: Processable<T, K>
+        readonly orderKey: string | null
+        readonly scope: Scope
+      }[] = []
       const busy = new Set<string>()
       let running = 0
       let completed = false
@@ -71,7 +76,7 @@ export function processEach<T, K>(
 
       const begin = (): void => {
         for (let i = 0; i < waiting.length && running < concurrency && !subscriber.closed; ) {
-          const { delivery, orderKey } = waiting[i]!
+          const { delivery, orderKey, scope } = waiting[i]!
           if (orderKey !== null && busy.has(orderKey)) {
             i++
             continue
@@ -79,7 +84,7 @@ export function processEach<T, K>(
           waiting.splice(i, 1)
           if (orderKey !== null) busy.add(orderKey)
           running++
-          void run(delivery, orderKey)
+          void scope.runInAsyncScope(run, undefined, delivery, orderKey)
         }
         if (completed && running === 0 && waiting.length === 0) subscriber.complete()
       }
@@ -104,7 +109,7 @@ export function processEach<T, K>(
       }
       const subscription = source.subscribe({
         next: delivery => {
-          waiting.push({ delivery, orderKey: orderKeyOf(delivery.record, by) })
+          waiting.push({ delivery, orderKey: orderKeyOf(delivery.record, by), scope: captureScope() })
           begin()
         },
         error: error => subscriber.error(error),

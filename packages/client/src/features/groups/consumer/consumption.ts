@@ -1,6 +1,7 @@
 /** `consume()`: an observable of deliveries, or a worker that runs a handler for each record. */
 import { checkOptions, MillraceError } from '@millrace/record'
 import { Observable } from 'rxjs'
+import { captureScope, copyOf } from '../../../base/async-context.ts'
 import { callSite } from '../../../base/caller-error.ts'
 import { LatestMilestone } from '../../../base/milestone.ts'
 import { FailureLog } from './failure-log.ts'
@@ -46,10 +47,11 @@ export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> 
         return undefined
       }
       const complete = (): void => subscriber.complete()
+      const origin = captureScope()
       const member = join({
         concurrency: window,
         fetchesAhead: false,
-        deliver: delivery => subscriber.next(delivery),
+        deliver: delivery => copyOf(origin).runInAsyncScope(subscriber.next, subscriber, delivery),
         failureLog: logsFailures ? new FailureLog(options.group) : undefined,
         joined: ready.resolve,
         failed: error => (closed.aborted ? complete() : fail(error)),

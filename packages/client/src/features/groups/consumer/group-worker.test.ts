@@ -1,5 +1,6 @@
 import { MillraceError } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { captureScope } from '../../../base/async-context.ts'
 import type { GroupMember } from '../member/group-member.ts'
 import { HandlerRun } from './current-handler.ts'
 import { GroupWorker } from './group-worker.ts'
@@ -17,7 +18,7 @@ test('a handler that stops its worker does not end the program when results are 
   const warned = Promise.withResolvers<string | Error>()
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(warned.resolve)
   onTestFinished(() => warn.mockRestore())
-  await new HandlerRun(worker).call(() => worker.stop(), undefined, undefined)
+  await new HandlerRun(worker, captureScope()).call(() => worker.stop(), undefined, undefined)
   await worker.finished
   expect(await warned.promise).toBe(late.message)
   await expect(worker.stop()).rejects.toBe(late)

@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest'
+import { captureScope } from '../../../base/async-context.ts'
 import { HandlerRun } from './current-handler.ts'
 import { OpenRuns } from './open-runs.ts'
 
+const newRun = () => new HandlerRun({}, captureScope())
+
 test('a run that is deleted twice, or in another client, leaves the run that has its slot there', () => {
   const [runs, others] = [new OpenRuns(), new OpenRuns()]
-  const [timedOut, next, foreign] = [new HandlerRun({}), new HandlerRun({}), new HandlerRun({})]
+  const [timedOut, next, foreign] = [newRun(), newRun(), newRun()]
   runs.add(timedOut)
   runs.delete(timedOut)
   runs.add(next)
