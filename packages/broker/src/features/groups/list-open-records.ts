@@ -147,9 +147,8 @@ async function listHere(
   const reasons = new FailureReasons()
   const records: OpenRecordMessage[] = []
   const partitions: number[] = []
-  const led = await confirmedPartitions(context, topic)
   const deadline = keysDeadline(call)
-  for (const partition of led) {
+  for (const partition of await confirmedPartitions(context, topic)) {
     await yieldIfDue()
     if (!partition.core.leading) continue
     const number = partition.partition

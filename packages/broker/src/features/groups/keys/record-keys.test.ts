@@ -1,5 +1,5 @@
 /** Node 2 asks node 1, which leads a partition with twenty running jobs and needs 200 ms to read each key. */
-import { GroupService, TopicService } from '@millrace/proto'
+import { ConsumerOrder, GroupService, TopicService } from '@millrace/proto'
 import { FEATURE_LEVEL } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
@@ -47,6 +47,27 @@ test('a page has all records in time, and the keys that could be read', async ()
   const { records } = await nodes[1]!.context.call(GroupService.method.listOpenRecords, GROUP)
   expect(readingMs).toBeLessThan(WAIT_MS)
   expect([records.length, keyCount(records)]).toEqual([JOBS, 12])
+})
+
+test('the time for keys includes the wait for a majority', async () => {
+  vi.spyOn(nodes[0]!.topics.partition('jobs', 0)!.core, 'readBarrier').mockImplementation(async () => {
+    readingMs += 600
+  })
+  const { records } = await nodes[1]!.context.call(GroupService.method.listOpenRecords, GROUP)
+  expect(readingMs).toBeLessThan(WAIT_MS)
+  expect([records.length, keyCount(records)]).toEqual([JOBS, 0])
+})
+
+test('a filter by key reads four keys at a time', async () => {
+  const group = { topic: 'jobs', group: 'unordered' }
+  await nodes[0]!.context.call(GroupService.method.createGroup, { ...group, options: { order: ConsumerOrder.NONE } })
+  await fetch(`${nodes[0]!.url}/v1/topics/jobs/groups/unordered/take?waitMs=20000&max=${JOBS}`, { method: 'POST' })
+  const { records } = await nodes[1]!.context.call(GroupService.method.listOpenRecords, {
+    ...group,
+    key: Uint8Array.of(7),
+  })
+  expect(records.map(({ record }) => record!.offset)).toEqual([7n])
+  expect(readingMs).toBe((JOBS / 4) * 200)
 })
 
 test('a description has all counts in time, and the keys that could be read', async () => {

@@ -37,16 +37,25 @@ export async function listedKeys(
 ): Promise<ReadonlyMap<number, Uint8Array>> {
   const keys = new Map<number, Uint8Array>()
   if (!groups.hasKeyCalls || performance.now() >= deadline) return keys
-  const ascending = offsets.toSorted((a, b) => a - b)
-  const length = Math.ceil(ascending.length / CONCURRENT_READS)
-  const readPart = async (part: number): Promise<void> => {
-    for await (const [offset, key] of groups.readKeys(ascending.slice(part * length, (part + 1) * length), true)) {
+  await readInParts(offsets, async part => {
+    for await (const [offset, key] of groups.readKeys(part, true)) {
       if (key != null && key.length <= LISTED_KEY_BYTES_MAX) keys.set(offset, key)
       if (performance.now() >= deadline) return
     }
-  }
-  await Promise.all(Array.from({ length: CONCURRENT_READS }, (_, part) => readPart(part)))
+  })
   return keys
+}
+
+/** Sorts the offsets, and reads consecutive parts of them concurrently. */
+async function readInParts(
+  offsets: readonly number[],
+  read: (part: readonly number[]) => Promise<void>,
+): Promise<void> {
+  const ascending = offsets.toSorted((a, b) => a - b)
+  const length = Math.ceil(ascending.length / CONCURRENT_READS)
+  await Promise.all(
+    Array.from({ length: CONCURRENT_READS }, (_, i) => read(ascending.slice(i * length, (i + 1) * length))),
+  )
 }
 
 export async function addKeys(
@@ -63,7 +72,7 @@ export async function addKeys(
 }
 
 /**
- * The records that have exactly this key. A stored hash only saves reads.
+ * The records that have exactly this key, in any order. A stored hash only saves reads.
  *
  * @throws MillraceError if the log cannot be read
  */
@@ -76,8 +85,10 @@ export async function withKey(
   const { hash } = keyIdOf(key)
   const candidates = new Map(records.flatMap(one => (order !== 'key' || one.lock === hash ? [[one.offset, one]] : [])))
   const found: OpenRecord[] = []
-  for await (const [offset, stored] of groups.readKeys([...candidates.keys()].sort((a, b) => a - b)))
-    if (stored != null && Buffer.compare(stored, key) === 0) found.push(candidates.get(offset)!)
+  await readInParts([...candidates.keys()], async part => {
+    for await (const [offset, stored] of groups.readKeys(part))
+      if (stored != null && Buffer.compare(stored, key) === 0) found.push(candidates.get(offset)!)
+  })
   return found
 }
 
