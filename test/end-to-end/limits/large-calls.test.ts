@@ -36,13 +36,12 @@ let knownFaults = 0
 beforeAll(async () => {
   node = await startWatchedNode({ kafka: false })
   session = connect(node.cluster.urls[0]!)
-  for (const topic of [LARGE.topic, 'routes', 'lines']) {
-    await createTopic(node.cluster, topic, 1)
-    const body = JSON.stringify({ group: LARGE.group })
-    await node.cluster.fetch(`/v1/topics/${topic}/groups`, { method: 'POST', headers: JSON_TYPE, body })
-  }
-  const body = JSON.stringify({ name: LARGE_STREAMS, partitions: 1, keys: true })
-  await node.cluster.fetch('/v1/topics', { method: 'POST', headers: JSON_TYPE, body })
+  const post = (path: string, body: object) =>
+    node.cluster.fetch(path, { method: 'POST', headers: JSON_TYPE, body: JSON.stringify(body) })
+  const plainTopics = [LARGE.topic, 'routes', 'lines']
+  for (const topic of plainTopics) await createTopic(node.cluster, topic, 1)
+  await post('/v1/topics', { name: LARGE_STREAMS, partitions: 1, keys: true })
+  for (const topic of [...plainTopics, LARGE_STREAMS]) await post(`/v1/topics/${topic}/groups`, { group: LARGE.group })
   const value = JSON.stringify({ total: 7, numbers: Array.from({ length: 150_000 }, (_, at) => at) })
   for (let i = 0; i < RECORDS; i++) await appendOne(node.cluster, LARGE.topic, value)
 }, 180_000)
@@ -168,7 +167,7 @@ const routes = [
 
 it.each(routes)('$method $path answers large requests', async route => {
   // A topic without `keys` answers an erasure and a read by key with 501.
-  const needsKeys = route.path.endsWith('/erase') || (route.method === 'GET' && /\/(records|latest)$/.test(route.path))
+  const needsKeys = route.path.endsWith('/erase') || (route.method === 'GET' && /\/(records?|latest)$/.test(route.path))
   const topic = needsKeys ? LARGE_STREAMS : 'routes'
   const names = { topic, group: LARGE.group, id: 'one', stream: 'one' }
   const calls = await largeRouteCalls(node.cluster, route, names)
