@@ -14,7 +14,12 @@ const PARTITIONS = 24
 /** One wait for a replica that is behind takes 3 s. */
 const ONE_CATCH_UP_MS = 5_000
 
-async function backUp(shop: Shop, ...flags: readonly string[]): Promise<{ cutAt: string; groups: readonly unknown[] }> {
+interface Manifest {
+  readonly cutAt: string
+  readonly groups: readonly { readonly frames: { readonly records: number } }[]
+}
+
+async function backUp(shop: Shop, ...flags: readonly string[]): Promise<Manifest> {
   using folder = temporaryFolder('backup')
   return JSON.parse(await shop.millrace('backup', 'create', '--out', join(folder.path, 'backup'), '--json', ...flags))
 }
@@ -33,6 +38,27 @@ export const BACKUPS: Readonly<Record<string, (world: SimulatedWorld) => Promise
     await backUp(shop)
     const tookMs = Date.now() - startedMs
     assert.ok(tookMs < ONE_CATCH_UP_MS, `the backup took ${tookMs} ms`)
+  },
+
+  async 'a backup has the records that were acknowledged between its copy and its cut'() {
+    const [shop] = await Shop.open()
+    // The partition of `orders` is copied first, and grows while these are copied.
+    await shop.client.topics.create('wide', { partitions: PARTITIONS })
+    await shop.heal()
+    // The shop has acknowledged its first record.
+    const acknowledgedMs = [Date.now()]
+    let isCreated = false
+    const created = backUp(shop).finally(() => {
+      isCreated = true
+    })
+    while (!isCreated) {
+      await shop.append(`order ${acknowledgedMs.length}`)
+      acknowledgedMs.push(Date.now())
+    }
+    const { cutAt, groups } = await created
+    const due = acknowledgedMs.filter(timeMs => timeMs < Date.parse(cutAt)).length
+    const { records } = groups[1]!.frames
+    assert.ok(records >= due, `the backup has ${records} records, but ${due} were acknowledged before its cut`)
   },
 
   async 'status and metrics show the last whole backup, also after a restart'() {

@@ -37,7 +37,7 @@ export const TABLE: readonly Mutant[] = [
   {
     name: 'cut-at-the-end-of-each-copy',
     description: 'a backup ends each partition where its copy ends, as without a cut',
-    row: 'a backup is made under load and restored',
+    row: 'a backup has the records that were acknowledged between its copy and its cut',
     edits: [
       {
         file: 'broker/offline/backup/create/cutter.ts',
