@@ -3,7 +3,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, processEach, type Topic, text } from '@millrace/client'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { retry } from 'rxjs'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 
 type Handler = (value: string, delivery: { ack(): unknown }) => unknown
 
@@ -62,9 +63,24 @@ describe.each<[string, (handler: Handler) => unknown]>([
   })
 })
 
-test('synchronous handlers and onFailure do not inherit the store of a handler that has settled its record', async () => {
+test('a read that is retried does not inherit the store of the handler that failed', async () => {
+  const seen: (string | undefined)[] = []
+  const failsOnce = each(async value => {
+    seen.push(tenant.getStore())
+    tenant.enterWith(value)
+    if (seen.length === 1) throw new Error('declined')
+  })
+  tenant.run('worker', () => jobs.observe({ from: 'earliest' }).pipe(failsOnce, retry(1)).subscribe())
+  await expect.poll(() => seen.length).toBeGreaterThan(VALUES.length)
+  expect(new Set(seen)).toEqual(new Set(['worker']))
+})
+
+test('synchronous handlers, onFailure and the log do not inherit the store of a handler that has settled', async () => {
   const seen: (string | undefined)[] = []
   const note = (): void => void seen.push(tenant.getStore())
+  const logged = new Set<string | undefined>()
+  const log = vi.spyOn(console, 'error').mockImplementation(() => logged.add(tenant.getStore()))
+  onTestFinished(() => log.mockRestore())
   tenant.run('worker', () =>
     jobs.consume({ group: 'g', attemptsMax: 1 }).run(
       ({ offset, value }, delivery) => {
@@ -72,8 +88,9 @@ test('synchronous handlers and onFailure do not inherit the store of a handler t
         note()
         return offset % 4 === 0 ? tenant.run(value, () => Promise.resolve().then(() => delivery.ack())) : undefined
       },
-      { onFailure: note },
+      { onFailure: note, logFailures: true },
     ),
   )
   await expect.poll(() => seen).toEqual(VALUES.map(() => 'worker'))
+  expect(logged).toEqual(new Set(['worker']))
 })

@@ -33,6 +33,13 @@ export type RecordHandler<T, K> = (
   delivery: Pick<Processable<T, K>, 'ack'>,
 ) => unknown
 
+interface Arrival<T, K> {
+  readonly delivery: Processable<T, K>
+  readonly orderKey: string | null
+  /** The async context in which the delivery arrived. Only its handler runs there, so no other inherits its stores. */
+  readonly scope: Scope
+}
+
 /**
  * An operator that runs `handler` for each delivery, then settles the delivery and emits its record. At most
  * `concurrency` handlers run at a time, and by default one per key. The source's delivery window bounds the queue.
@@ -53,11 +60,7 @@ export function processEach<T, K>(
   return source =>
     new Observable(subscriber => {
       /** Unstarted deliveries, in arrival order. */
-      const waiting: {
-        readonly delivery: Processable<T, K>
-        readonly orderKey: string | null
-        readonly scope: Scope
-      }[] = []
+      const waiting: Arrival<T, K>[] = []
       const busy = new Set<string>()
       let running = 0
       let completed = false
@@ -76,7 +79,8 @@ export function processEach<T, K>(
 
       const begin = (): void => {
         for (let i = 0; i < waiting.length && running < concurrency && !subscriber.closed; ) {
-          const { delivery, orderKey, scope } = waiting[i]!
+          const arrival = waiting[i]!
+          const { orderKey } = arrival
           if (orderKey !== null && busy.has(orderKey)) {
             i++
             continue
@@ -84,16 +88,16 @@ export function processEach<T, K>(
           waiting.splice(i, 1)
           if (orderKey !== null) busy.add(orderKey)
           running++
-          void scope.runInAsyncScope(run, undefined, delivery, orderKey)
+          void run(arrival)
         }
         if (completed && running === 0 && waiting.length === 0) subscriber.complete()
       }
-      const run = async (delivery: Processable<T, K>, orderKey: string | null): Promise<void> => {
+      const run = async ({ delivery, orderKey, scope }: Arrival<T, K>): Promise<void> => {
         try {
           const { record } = delivery
           const error = undecodable === undefined ? undefined : decodingError(record)
-          if (error === undefined) await handler(record, signalOf(delivery), delivery)
-          else await undecodable?.(record, error)
+          if (error === undefined) await scope.runInAsyncScope(handler, undefined, record, signalOf(delivery), delivery)
+          else await scope.runInAsyncScope(undecodable!, undefined, record, error)
           delivery.ack()
           if (error === undefined) subscriber.next(record)
         } catch (error) {
