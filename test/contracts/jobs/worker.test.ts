@@ -1,5 +1,6 @@
 // @module-tag slow
 /** What a worker of a consumer group promises the program that runs it. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type GroupDelivery, type GroupWorker, type Topic, text } from '@millrace/client'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -58,6 +59,23 @@ describe('a handler can end', () => {
     await own.close()
     expect(await partition()).toMatchObject({ unsettled: 0, waiting: 0 })
   })
+})
+
+test('what a handler puts into an AsyncLocalStorage stays with it across awaits, and reaches no other handler', async () => {
+  const values = Array.from({ length: 200 }, (_, i) => `${i}`)
+  await jobs.appendMany(values.map(value => ({ value })))
+  const tenant = new AsyncLocalStorage<string>()
+  const seen: (string | undefined)[][] = []
+  jobs.consume({ group: 'g' }).run(
+    async ({ offset, value }) => {
+      const before = tenant.getStore()
+      tenant.enterWith(value)
+      await Promise.resolve()
+      seen[offset] = [before, tenant.getStore()]
+    },
+    { concurrency: 4 },
+  )
+  await expect.poll(() => seen).toEqual(values.map(value => [undefined, value]))
 })
 
 test('a worker that is ready gets what is appended then, also with start: latest', async () => {
