@@ -249,6 +249,23 @@ describe('eraseAll', () => {
     )
   })
 
+  test.for(['SDK', 'HTTP'])('has an unknown outcome when the repeat of a lost step is refused, by %s', async way => {
+    const topic = await created(`refused-${way}`, 1)
+    await topic.append({ key: 'c-1', value: 'address' })
+    const { store } = ErasureHost.prototype
+    using _store = vi.spyOn(ErasureHost.prototype, 'store').mockImplementationOnce(async function (
+      this: ErasureHost,
+      ...args
+    ) {
+      await store.apply(this, args)
+      await fetch(`${broker.url}/v1/topics/${topic.name}`, { method: 'DELETE' })
+      throw new MillraceError('LEADERSHIP_LOST', 'the leader has changed')
+    })
+    const failed =
+      way === 'SDK' ? topic.eraseAll({ prefix: 'c-' }).catch(error => ({ error })) : post(topic.name, 'prefix=c-')
+    expect(await failed).toMatchObject({ error: { code: 'UNKNOWN_TOPIC', outcome: 'unknown' } })
+  })
+
   test.for(['SDK', 'HTTP'])('says how far it got when a later batch fails, by %s', async way => {
     const topic = await created(`partly-${way}`, 1)
     await topic.appendMany(Array.from({ length: 200 }, (_, i) => ({ key: `c-${i}`, value: 'address' })))

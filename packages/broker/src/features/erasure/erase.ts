@@ -36,7 +36,7 @@ export const erase: Handler<typeof LogService.method.erase> = async (
     await context.call(store, request, { signal, deadline })
     return found === undefined ? {} : { found }
   } catch (cause) {
-    throw incomplete(cause)
+    throw incompleteErasure(cause)
   }
 }
 
@@ -65,7 +65,7 @@ export const eraseKeys: Handler<typeof LogService.method.eraseKeys> = async (
     await context.call(store, { ...target, tombstones, time, isUrgent: now }, call)
     return { time }
   } catch (cause) {
-    throw incomplete(cause)
+    throw incompleteErasure(cause)
   }
 }
 
@@ -83,7 +83,7 @@ function timeOf({ topics }: BrokerContext): bigint {
   return BigInt(Math.max(1, Math.floor(topics.timeMs())))
 }
 
-function incomplete(cause: unknown): MillraceError {
+export function incompleteErasure(cause: unknown): MillraceError {
   return partlyDone(toMillraceError(cause), 'the erasure may be incomplete: repeat it')
 }
 

@@ -6,6 +6,7 @@ import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { closedSignal } from '../../../base/support/node-http.ts'
 import { retry } from '../../../base/support/retry.ts'
 import { LEADER_BACKOFF } from '../../../core/cluster/not-leader.ts'
+import { incompleteErasure } from '../../../features/erasure/erase.ts'
 import { sendJson } from '../http-error.ts'
 import { parameterBytes } from '../key-json.ts'
 import { booleanParameter, keyParameter, parseQuery } from '../query.ts'
@@ -40,10 +41,24 @@ async function eraseAll(route: RouteCall, prefix: Uint8Array, now: boolean): Pro
   const ended = AbortSignal.any([closedSignal(response), context.stopping])
   const steps: ErasureSteps = {
     list: cursor => step(ended, () => call(listErasable, { topic, prefix, cursor })),
-    erase: batch => step(ended, () => call(eraseKeys, { topic, ...batch })),
+    erase: batch => writingStep(ended, () => call(eraseKeys, { topic, ...batch })),
     partlyDone: (cause, advice) => partlyDone(toMillraceError(cause), advice),
   }
   return await eraseInBatches(steps, now)
+}
+
+/** Fails with the outcome `unknown` if any attempt may have taken effect, even if the last one was refused. */
+async function writingStep<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  let mayHaveWritten = false
+  const noteOutcome = (cause: unknown): never => {
+    mayHaveWritten ||= toMillraceError(cause).outcome === 'unknown'
+    throw cause
+  }
+  try {
+    return await step(signal, () => attempt().catch(noteOutcome))
+  } catch (cause) {
+    throw mayHaveWritten && toMillraceError(cause).outcome === 'not_stored' ? incompleteErasure(cause) : cause
+  }
 }
 
 /** Repeats a step after a leader change or a rate limit, also if it may have taken effect. */
