@@ -1,6 +1,6 @@
 /** What must hold of flows. Compares their jobs with the entry that ends a flow, and with what programs are told. */
 import { type FlowName, FrameKind, framePayload } from '@millrace/record'
-import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import { CONSUMER_LIMITS, type ConsumerGroupInfo } from '@millrace/topics/consumers'
 import {
   decodePartitionCommand,
   type Flow,
@@ -78,6 +78,15 @@ export class FlowChecks {
   /** Whether a group has ended all jobs of the flow. */
   hasEndedAll({ id }: KnownFlow, group: string): boolean {
     return this.jobs.of(id).every(job => this.jobs.hasEnded(job, { group, countsParked: false }))
+  }
+
+  /**
+   * Whether a group has ended the jobs that a cancel must settle. A cancel does not settle beyond the group's window, and only
+   * the first group keeps moving its window.
+   */
+  hasEndedCancelled({ id }: KnownFlow, group: string): boolean {
+    const reach = group === this.#groups[0]!.name ? Number.POSITIVE_INFINITY : CONSUMER_LIMITS.offsetsAheadMax
+    return this.jobs.of(id).every(job => job.offset >= reach || this.jobs.hasEnded(job, { group, countsParked: false }))
   }
 
   /** The most that may count towards the number of a condition. */

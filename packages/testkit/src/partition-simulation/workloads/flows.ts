@@ -143,7 +143,7 @@ export class Flows implements Workload {
     }
     const { cancels = [] } = flow.home.state.results.tables.flows.stored(flow.id) ?? {}
     this.#running.set(flow.id, 'its jobs to be cancelled')
-    while (cancels.some(condition => !checks.hasEndedAll(flow, condition.group)))
+    while (cancels.some(condition => !checks.hasEndedCancelled(flow, condition.group)))
       await this.#cluster.world.sleep(POLL_MS)
   }
 
