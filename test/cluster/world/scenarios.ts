@@ -18,6 +18,7 @@ import { PLACEMENTS } from './placements.ts'
 import { RECOVERIES } from './recovery.ts'
 import { REPEATED_CALLS } from './repeated-calls.ts'
 import type { Scenario } from './run-world.ts'
+import { SHORT_LIMITS } from './short-limits.ts'
 import { STARVED } from './starved.ts'
 import { TROUBLED_NODES } from './troubled-node.ts'
 
@@ -59,6 +60,7 @@ export const SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
     ...MOVING_REPLICAS,
     ...NEW_ADDRESSES,
     ...PLACEMENTS,
+    ...SHORT_LIMITS,
     ...STARVED,
     ...TROUBLED_NODES,
   }),

@@ -10,7 +10,7 @@ import { invariants, MillraceError } from '@millrace/record'
 import { performance, TIMER_MS_MAX } from '@millrace/record/real-timers'
 import type { AppendBatch, Appended, Partition, TopicInfo } from '@millrace/topics'
 import { retry } from '../../base/support/retry.ts'
-import { type Cutoff, inTime } from '../calls/in-time.ts'
+import { type Cutoff, inTime, reserveOf } from '../calls/in-time.ts'
 import { atLeader } from '../calls/leader-call.ts'
 import { requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition } from '../catalogue/topic-lookup.ts'
@@ -124,7 +124,7 @@ async function appendRemotely(
     topic: topic.name,
     partition,
     body: { case: 'recordSet', value: batch.payload },
-    timeoutMs: isLimited ? Math.max(1, leftMs - ANSWER_MARGIN_MS) : 0,
+    timeoutMs: isLimited ? leftMs - reserveOf(leftMs, ANSWER_MARGIN_MS) : 0,
     topicId,
   })
   if (batch.producer !== undefined) request.producer = create(ProducerPositionSchema, batch.producer)

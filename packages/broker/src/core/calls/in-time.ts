@@ -35,6 +35,11 @@ function arm(cutoff: Cutoff, fire: () => void): () => void {
   return () => signal.removeEventListener('abort', fire)
 }
 
+/** The part of the time left that is kept for the answer. The work gets at least half, or a short limit could never be met. */
+export function reserveOf(leftMs: number, wantedMs: number): number {
+  return Math.min(wantedMs, Math.floor(leftMs / 2))
+}
+
 /**
  * The errors that end the wait for a mutating call: APPEND_TIMEOUT at its deadline, CANCELLED when its caller
  * disconnects.
@@ -42,7 +47,7 @@ function arm(cutoff: Cutoff, fire: () => void): () => void {
 export function cutoffsOf({ deadline, signal }: Pick<HandledCall, 'deadline' | 'signal'>): readonly Cutoff[] {
   return [
     {
-      deadline: deadline - ANSWER_MS,
+      deadline: deadline - reserveOf(deadline - performance.now(), ANSWER_MS),
       error: () =>
         new MillraceError('APPEND_TIMEOUT', 'no answer within the time limit: the call may still take effect'),
     },
