@@ -15,7 +15,7 @@ RUN npx -y pnpm@12 install --frozen-lockfile --filter millrace \
  && chmod +x /opt/millrace/program/main.js
 
 FROM ${NODE_IMAGE}
-ARG VERSION=0.7.0
+ARG VERSION=0.8.0-dev
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="Millrace" \
       org.opencontainers.image.description="A replicated event log and message queue" \

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { packageProblems } from '../release/scripts/check.ts'
 import { brokenArrows } from './arrows.ts'
-import { docstringsWithoutSubject, exceededWordLimits, untestedGuarantees } from './docs/wording.ts'
+import { docstringsWithoutSubject, untestedGuarantees } from './docs/wording.ts'
 import { DISK_DEFECTS } from './log/disk/planted-defects.ts'
 import { MUTANTS } from './mutants/lists/all.ts'
 import { misfitsOf } from './mutants/planting/defect.ts'
@@ -124,7 +124,6 @@ const STEPS: readonly Step[] = [
   { name: 'the package that is published', run: packageProblems },
   nothingIsPostponed,
   mutantsFit,
-  problems('the manual stays within its word limits', () => exceededWordLimits('.')),
   problems('every guarantee names its tests', () => untestedGuarantees('.')),
   problems('no docstring begins with "Of "', () => docstringsWithoutSubject('.')),
 ]

@@ -15,4 +15,4 @@ configMapGenerator:
 images:
   - name: millrace
     newName: registry.example/millrace
-    newTag: 0.7.0
+    newTag: 0.8.0-dev

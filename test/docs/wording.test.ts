@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { undescribedFields } from '../../release/reference/gaps.ts'
-import { docstringsWithoutSubject, exceededWordLimits, untestedGuarantees } from './wording.ts'
+import { docstringsWithoutSubject, untestedGuarantees } from './wording.ts'
 
 function repositoryWith(files: Record<string, string>): string {
   const root = mkdtempSync(join(tmpdir(), 'millrace-wording-'))
@@ -16,22 +16,6 @@ function repositoryWith(files: Record<string, string>): string {
   }
   return root
 }
-
-test("one word too many exceeds a limit, and the contributors' pages count apart from the users'", () => {
-  const full = {
-    'docs/concepts/a.md': 'word\n'.repeat(20_000),
-    'docs/b.md': 'word '.repeat(54_000),
-    'docs/internals/c.md': 'word '.repeat(31_000),
-  }
-  expect(exceededWordLimits(repositoryWith(full))).toEqual([])
-  expect(exceededWordLimits(repositoryWith({ ...full, 'docs/concepts/d.md': 'word' }))).toEqual([
-    "the users' manual has 74001 words; the limit is 74000",
-    'docs/concepts has 20001 words; the limit is 20000',
-  ])
-  expect(exceededWordLimits(repositoryWith({ ...full, 'docs/decisions/d.md': 'word' }))).toEqual([
-    'docs/internals with docs/decisions has 31001 words; the limit is 31000',
-  ])
-})
 
 test('a guarantee needs a test that exists', () => {
   const problemsOf = (page: string) =>

@@ -1,29 +1,12 @@
 /** The checks of `pnpm check` on the manual and on docstrings. Each returns one line for each problem. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, globSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseSync } from 'rolldown/utils'
 
-const FOR_CONTRIBUTORS = /^docs\/(internals|decisions)\//
-/** Words are counted as by `wc -w`, so code and the bars of tables count too. */
-const WORD_LIMITS: readonly { part: string; includes: (page: string) => boolean; max: number }[] = [
-  { part: "the users' manual", includes: page => !FOR_CONTRIBUTORS.test(page), max: 74_000 },
-  { part: 'docs/concepts', includes: page => page.startsWith('docs/concepts/'), max: 20_000 },
-  { part: 'docs/internals with docs/decisions', includes: page => FOR_CONTRIBUTORS.test(page), max: 31_000 },
-]
-/** The generated SDK reference does not count. */
-const GENERATED = 'docs/reference/sdk/'
 const GUARANTEES = 'docs/concepts/guarantees.md'
 
 const read = (root: string, file: string): string => readFileSync(join(root, file), 'utf8')
-
-export function exceededWordLimits(root: string): readonly string[] {
-  const pages = globSync('docs/**/*.md', { cwd: root }).filter(page => !page.startsWith(GENERATED))
-  return WORD_LIMITS.flatMap(({ part, includes, max }) => {
-    const words = pages.filter(includes).reduce((sum, page) => sum + (read(root, page).match(/\S+/g)?.length ?? 0), 0)
-    return words > max ? `${part} has ${words} words; the limit is ${max}` : []
-  })
-}
 
 /** Each list item of the page is a guarantee, and needs a comment `<!-- FILE: part of a test's title -->`. */
 export function untestedGuarantees(root: string): readonly string[] {

@@ -32,13 +32,14 @@
  *     time of the last backup.
  * 22  Deferred records, which let other keys pass a blocked one beyond the window; paused keys; keys in lists of open
  *     records; dead letters; the permission `backup`.
+ * 23  Parked records that block their key; chosen retention limits; the settings that programs named last.
  */
 
 /**
  * The highest feature level that this version supports. A cluster's logs, states and snapshots contain only formats
  * that every version at the cluster's level can read. The level rises when all nodes support the next one.
  */
-export const FEATURE_LEVEL = 22
+export const FEATURE_LEVEL = 23
 
 /** The feature level of the first release, whose formats every version can read. */
 export const FIRST_FEATURE_LEVEL = 1
