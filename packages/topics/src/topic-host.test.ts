@@ -335,7 +335,7 @@ describe('alter', () => {
     await topics.create({ name: 'orders', config: { partitions: 1 }, ifNotExists: false })
     await until(() => topics.featureLevel >= 3)
     const { partitions } = await topics.alter('orders', { partitions: 2 })
-    expect([partitions.length, topics.describe('orders').config.retentionMs]).toEqual([2, 604_800_000])
+    expect([partitions.length, topics.describe('orders').config.retentionMs]).toEqual([2, 0])
     expect((await opened('orders', 1)).core.highWatermark).toBe(0)
   })
 

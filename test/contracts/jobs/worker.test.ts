@@ -115,7 +115,7 @@ test('ensure names the settings that a group does not have', async () => {
 })
 
 test.for([
-  ['kept', {}, { partitions: 1, retentionMs: 0 }, 'retentionMs 604800000, not 0'],
+  ['kept', { retentionMs: 604_800_000 }, { partitions: 1, retentionMs: 0 }, 'retentionMs 604800000, not 0'],
   ['queue', {}, { retention: 'consumed' }, 'retention none, not consumed'],
   ['store', { retention: 'consumed' }, { retentionMs: 0 }, 'retention consumed'],
   ['wide', {}, { partitions: 2, retentionBytes: 5 }, 'partitions 1, not 2; retentionBytes 0, not 5'],

@@ -103,7 +103,7 @@ describe('settings of a topic', () => {
         headers: { 'content-type': 'application/json' },
         body: JSON.stringify(body),
       })
-    const plain = { partitions: 1, replication: 1, retentionMs: 604_800_000, retentionBytes: 0 }
+    const plain = { partitions: 1, replication: 1, retentionMs: 0, retentionBytes: 0 }
     const on = { keys: true, cleanupPolicy: 'compact' } as const
     const off = { keys: false, cleanupPolicy: 'delete' } as const
     await millrace('topics', 'create', 'state', '--partitions', '1', '--keys', '--cleanup-policy', 'compact')
@@ -123,7 +123,7 @@ describe('settings of a topic', () => {
   test('the command says that a topic with cleanupPolicy compact grows', async () => {
     await client.topics.create('schemas', { partitions: 1, cleanupPolicy: 'compact' })
     const described = await millrace('topics', 'describe', 'schemas')
-    expect(described).toContain('every record is kept (not in effect: kept 7d)')
+    expect(described).toContain('every record is kept (not in effect: no limit of age)')
     expect(described).toMatch(/^schemas grows without limit/m)
     expect(await millrace('cluster', 'status')).toMatch(/^schemas grows without limit/m)
     expect(await millrace('topics', 'list')).toMatch(/^schemas +1 +1 +none +0 +false +compact +all$/m)

@@ -41,7 +41,7 @@ describe('the commands against a cluster', () => {
       exitCode: 0,
       stderr: expect.stringMatching(/topic books has retentionMs \d+, not 0/),
     })
-    expect((await millrace(['topics', 'list'])).stdout).toMatch(/^books +2 +3 +7d +0$/m)
+    expect((await millrace(['topics', 'list'])).stdout).toMatch(/^books +2 +3 +none +0$/m)
     const described = JSON.parse((await millrace(['topics', 'describe', 'books', '--json'])).stdout)
     expect(described).toMatchObject({ name: 'books', replication: 3, partitions: [{ partition: 0 }, { partition: 1 }] })
     expect(await millrace(['topics', 'alter', 'books', '--retention', 'consumed'])).toMatchObject({ exitCode: 0 })

@@ -38,8 +38,8 @@ describe('startBroker', () => {
     onTestFinished(() => warn.mockRestore())
     await (await startBroker({ dataDir, topics: { orders: { partitions: 1 } } })).close()
     expect(warn).not.toHaveBeenCalled()
-    await (await startBroker({ dataDir, topics: { orders: { partitions: 1, retentionMs: 0 } } })).close()
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('retentionMs 604800000, not 0'), 'MillraceWarning')
+    await (await startBroker({ dataDir, topics: { orders: { partitions: 1, retentionMs: 5 } } })).close()
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('retentionMs 0, not 5'), 'MillraceWarning')
   })
 
   test('serves topics in memory until it is disposed', async () => {

@@ -31,7 +31,7 @@ export interface TopicConfig {
   readonly partitions?: number | undefined
   /** Replicas of each partition. Default min(3, nodes). */
   readonly replication?: number | undefined
-  /** Age at which records may be removed. 0 means no age limit. Default 7 days. */
+  /** Age at which records may be removed, even unhandled ones. Default 0, which means no age limit. */
   readonly retentionMs?: number | undefined
   /** Size per partition above which the oldest records may be removed. Default 0, which means no size limit. */
   readonly retentionBytes?: number | undefined
@@ -48,10 +48,7 @@ export interface TopicConfig {
    * own setting, `keep: 'latest'`. Default `delete`.
    */
   readonly cleanupPolicy?: 'delete' | 'compact' | 'compact,delete' | undefined
-  /**
-   * `latest` compacts the topic to the newest record of each key. It requires `keys`, and `retentionMs` then defaults
-   * to 0. Default `all`.
-   */
+  /** `latest` compacts the topic to the newest record of each key. It requires `keys`. Default `all`. */
   readonly keep?: 'all' | 'latest' | undefined
   /** How long a tombstone stays after compaction or erasing has removed the older records of its key. Default 1 day. */
   readonly tombstoneRetentionMs?: number | undefined
@@ -110,7 +107,7 @@ export class TopicAdmin {
 
   /**
    * Creates the topic unless it exists. An existing topic is left unchanged, and a warning names any settings that
-   * differ; use `alter` to change them. Without `retentionMs` or `retention`, records are removed after 7 days.
+   * differ; use `alter` to change them.
    * Waits up to `connectTimeoutMs` for a node to respond.
    *
    * @returns whether the topic was created, and its description

@@ -919,6 +919,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     tombstone_retention_ms: 19,
     compaction_lag_ms: 19,
     erase_within_ms: 20,
+    age_limit_lifted: 23,
   },
   'millrace.v1alpha1.TopicGrowth': {
     partitions: 5,

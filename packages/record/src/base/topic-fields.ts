@@ -6,7 +6,7 @@ import { LIMITS } from './limits.ts'
 export const TOPIC_FIELDS = {
   partitions: { kind: 'number', min: 1, max: LIMITS.partitionsPerTopicMax as number, fallback: 3 },
   replication: { kind: 'number', min: 1, max: 4_294_967_295, fallback: 3 },
-  retentionMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 604_800_000 },
+  retentionMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 0 },
   retentionBytes: { kind: 'size', min: 0, max: 9_007_199_254_740_991, fallback: 0 },
   retention: { kind: 'choice', choices: ['consumed'] },
   keys: { kind: 'choice', choices: [true, false], fallback: false },
@@ -27,7 +27,7 @@ export const TOPIC_MEANINGS: Readonly<Record<keyof typeof TOPIC_FIELDS, string>>
   keys: 'keep an index by key, for look-ups, reads of one key and conditions; the topic then gets no more partitions',
   cleanupPolicy:
     'with "compact" the age and size limits do not apply, and with "compact,delete" they do; only keep starts compaction',
-  keep: '"latest" compacts the topic to the newest record of each key; it needs keys, and a new topic then has no limit of age by default',
+  keep: '"latest" compacts the topic to the newest record of each key; it needs keys',
   tombstoneRetentionMs:
     'how long a tombstone stays after compaction or erasing has removed the older records of its key',
   compactionLagMs: 'age below which compaction leaves records alone',
@@ -91,6 +91,16 @@ export function topicSettings(stored: StoredSettings): ShownSettings {
 export function retentionLimits(stored: StoredSettings): Pick<Numbers<number>, 'retentionMs' | 'retentionBytes'> {
   const { retentionMs = 0, retentionBytes = 0 } = stored.cleanupPolicy === 'compact' ? {} : stored
   return { retentionMs: Number(retentionMs), retentionBytes: Number(retentionBytes) }
+}
+
+/** The age limit that a topic got by default below {@link CHOSEN_RETENTION_LEVEL}: seven days. */
+export const EARLIER_DEFAULT_RETENTION_MS = 604_800_000
+/** From this feature level on, every age limit in the catalogue is one that somebody has chosen. */
+export const CHOSEN_RETENTION_LEVEL = 23
+
+/** Whether an age limit may be a mere default. Such a limit must remove nothing. */
+export function mayBeDefaultRetention(retentionMs: number | bigint | undefined, featureLevel: number): boolean {
+  return featureLevel < CHOSEN_RETENTION_LEVEL && Number(retentionMs) === EARLIER_DEFAULT_RETENTION_MS
 }
 
 type TopicConfigJson = { readonly untilConsumed?: boolean } & {

@@ -7,7 +7,9 @@ import {
   checkField,
   defaultsOf,
   definedOnly,
+  EARLIER_DEFAULT_RETENTION_MS,
   MillraceError,
+  mayBeDefaultRetention,
   numbersOf,
   OMITTED_SETTINGS,
   TOPIC_FIELDS,
@@ -22,6 +24,8 @@ export interface TopicConfig {
   readonly replication: number
   /** Age limit for retention; 0 means no limit. */
   readonly retentionMs: number
+  /** Whether the topic has lost a limit that may have been a default, and nobody has chosen `retentionMs` since. */
+  readonly ageLimitLifted?: true
   /** Size limit for retention; 0 means no limit. */
   readonly retentionBytes: number
   /** Remove a record only once every consumer group has processed it. `retentionMs` and `retentionBytes` are then 0. */
@@ -87,10 +91,7 @@ export const TOPIC_DEFAULTS: TopicConfig = withoutDefaults(defaultsOf(numbersOf(
 export function resolveConfig({ name, config = {} }: CreateTopic, nodes: number): TopicConfig {
   validateTopicName(name)
   const replication = Math.min(TOPIC_DEFAULTS.replication, nodes)
-  // `keep: 'latest'` turns the default retention off, unless a Kafka cleanup policy is set: that policy then decides.
-  const keepsState = config.keep === 'latest' && (config.cleanupPolicy ?? 'delete') === 'delete'
-  const limits = config.untilConsumed === true || keepsState ? { retentionMs: 0 } : {}
-  const resolved = { ...TOPIC_DEFAULTS, replication, ...limits, ...definedOnly(config) }
+  const resolved = { ...TOPIC_DEFAULTS, replication, ...definedOnly(config) }
   checkSettings(resolved, nodes)
   const stored = withoutDefaults(resolved)
   const refusal = compactionRefusal(name, stored)
@@ -198,11 +199,27 @@ export function changeRefusal({ name, config }: TopicInfo, next: TopicConfig, ha
 export function changedConfig(config: TopicConfig, changes: TopicChanges): TopicConfig {
   const { retentionMs, retentionBytes, replication, untilConsumed } = changes
   const chosen = replication !== undefined && { replicationBy: 'choice' as const }
-  const changed = withoutDefaults({ ...config, ...changes, ...chosen })
+  const choosesAge = retentionMs !== undefined || untilConsumed === true
+  const { ageLimitLifted: _lifted, ...unmarked } = config
+  const changed = withoutDefaults({ ...(choosesAge ? unmarked : config), ...changes, ...chosen })
   if (untilConsumed === true) return { ...changed, retentionMs: 0, retentionBytes: 0 }
   if (retentionMs === undefined && retentionBytes === undefined) return changed
   const { untilConsumed: _, ...limited } = changed
   return limited
+}
+
+/**
+ * Lifts an age limit that may be a mere default at this feature level. Runs in `apply`, so its behaviour must not
+ * change.
+ */
+export function withoutDefaultRetention(config: TopicConfig, featureLevel: number): TopicConfig {
+  if (!mayBeDefaultRetention(config.retentionMs, featureLevel)) return config
+  return { ...config, retentionMs: 0, ageLimitLifted: true }
+}
+
+/** Whether `retentionMs` says that a topic's lifted limit was meant, or that it was not. */
+export function decidesLiftedLimit({ ageLimitLifted }: TopicConfig, retentionMs: number | undefined): boolean {
+  return ageLimitLifted === true && (retentionMs === 0 || retentionMs === EARLIER_DEFAULT_RETENTION_MS)
 }
 
 /** Raises a default replication factor as nodes join the cluster. Runs in `apply`, so its behaviour must not change. */

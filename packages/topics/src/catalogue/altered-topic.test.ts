@@ -42,10 +42,10 @@ const groupsOf = (name: string) => state.topic(name)!.info.partitions.map(({ gro
 test('only what is named changes', () => {
   create('orders')
   const { config, partitions } = state.topic('orders')!.info
-  expect(reason(alter('orders', { retentionMs: 0 }))).toBe('topic')
-  expect(state.topic('orders')!.info).toMatchObject({ config: { ...config, retentionMs: 0 }, partitions })
+  expect(reason(alter('orders', { retentionMs: 5 }))).toBe('topic')
+  expect(state.topic('orders')!.info).toMatchObject({ config: { ...config, retentionMs: 5 }, partitions })
   alter('orders', { retentionBytes: 7 })
-  expect(configOf('orders')).toEqual({ ...config, retentionMs: 0, retentionBytes: 7 })
+  expect(configOf('orders')).toEqual({ ...config, retentionMs: 5, retentionBytes: 7 })
 })
 
 test('a limit ends the wait for consumers, and the other way round', () => {

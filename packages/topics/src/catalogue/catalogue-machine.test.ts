@@ -155,12 +155,12 @@ test('placeReplicas only changes the groups that it names', () => {
 })
 
 describe('rules of the leader', () => {
-  test('defaults: 3 partitions, replication min(3, nodes), 7 days', () => {
-    const resolved = { partitions: 3, replication: 3, retentionMs: 604_800_000, retentionBytes: 0 }
+  test('defaults: 3 partitions, replication min(3, nodes), no limits', () => {
+    const resolved = { partitions: 3, replication: 3, retentionMs: 0, retentionBytes: 0 }
     expect(resolveConfig({ name: 'a', ifNotExists: false }, 5)).toEqual(resolved)
     expect(resolveConfig({ name: 'a', ifNotExists: false }, 1).replication).toBe(1)
-    const given = { name: 'a', ifNotExists: false, config: { partitions: 1, retentionMs: 0 } }
-    expect(resolveConfig(given, 3)).toEqual({ ...resolved, partitions: 1, retentionMs: 0 })
+    const given = { name: 'a', ifNotExists: false, config: { partitions: 1, retentionMs: 5 } }
+    expect(resolveConfig(given, 3)).toEqual({ ...resolved, partitions: 1, retentionMs: 5 })
   })
 
   test.each([

@@ -6,7 +6,7 @@
 import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
 import { timelinesOf } from '@millrace/record'
 import type { ClusterLevel } from '../base/cluster-level.ts'
-import type { TopicInfo } from '../base/topic-config.ts'
+import { type TopicInfo, withoutDefaultRetention } from '../base/topic-config.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
 import type { CatalogueProposals } from '../catalogue/catalogue-proposals.ts'
@@ -123,7 +123,11 @@ export class NodeFeatures implements ReplicaFactory<HostedPartition> {
       replicas,
       log,
       whenCatalogueCurrent: options.whenCatalogueCurrent,
-      configOf: replica => this.#topicOf(replica)?.config,
+      configOf: replica => {
+        const config = this.#topicOf(replica)?.config
+        // A default limit removes nothing here, even before the feature level has lifted it in the catalogue.
+        return config && withoutDefaultRetention(config, level.current)
+      },
       consumedBefore: replica => replica.groups.doneBefore(topicId(replica)),
       copiesIn: replica => logCopiesOf(replica, replica.groups.doneBefore(topicId(replica))),
       beforeRemoval: (replica, offset) => replica.groups.beginBefore(topicId(replica), offset),

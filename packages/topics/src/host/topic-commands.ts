@@ -3,7 +3,7 @@ import { TopicConfigSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { notLeading } from '../base/proposal-errors.ts'
 import type { CreateTopic, TopicChanges, TopicConfig, TopicInfo } from '../base/topic-config.ts'
-import { checkChanges, resolveConfig, storedChanges } from '../base/topic-config.ts'
+import { checkChanges, decidesLiftedLimit, resolveConfig, storedChanges } from '../base/topic-config.ts'
 import { type CatalogueProposals, changesNodes } from '../catalogue/catalogue-proposals.ts'
 import { unknownTopicError } from '../catalogue/unknown-topic.ts'
 import { type AvoidedNodes, NONE_AVOIDED } from '../placement/replica-load.ts'
@@ -32,7 +32,10 @@ export class TopicCommands {
     const { state } = this.#parts.catalogue.machine
     const { replication } = resolveConfig(request, state.memberNodes().length)
     const avoided = state.topic(request.name) === undefined ? await this.#avoidedFor(replication) : NONE_AVOIDED
-    return this.#parts.proposals.after(changesNodes, () => this.#create(request, avoided))
+    const ensured = await this.#parts.proposals.after(changesNodes, () => this.#create(request, avoided))
+    const retentionMs = request.config?.retentionMs
+    if (retentionMs === undefined || !decidesLiftedLimit(ensured.topic.config, retentionMs)) return ensured
+    return { topic: await this.alter(request.name, { retentionMs }), created: false }
   }
 
   /** Asks the other nodes only if there is a choice among them. */

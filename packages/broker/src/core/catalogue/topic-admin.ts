@@ -1,6 +1,6 @@
 /** Creates, changes and deletes topics, on the leader of the catalogue. */
 import { type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
-import { OMITTED_SETTINGS, validateTopicName } from '@millrace/record'
+import { mayBeDefaultRetention, OMITTED_SETTINGS, validateTopicName } from '@millrace/record'
 import { configMessage, namedSettings } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { RequestOf } from '../cluster/call-options.ts'
@@ -36,7 +36,9 @@ export async function checkTopicSettings(
   const named = namedSettings(config)
   const names = Object.keys(OMITTED_SETTINGS) as (keyof typeof OMITTED_SETTINGS)[]
   const stored = names.filter(setting => named[setting] !== undefined && named[setting] !== OMITTED_SETTINGS[setting])
-  if (stored.length === 0) return
+  // A rise of the level would take a limit that is chosen just before it for a default, and lift it.
+  const wouldBeLifted = mayBeDefaultRetention(named.retentionMs, context.topics.level.current)
+  if (stored.length === 0 && !wouldBeLifted) return
   await awaitFeatureLevel(context, signal)
   for (const setting of stored) context.topics.level.assert(TopicConfigSchema.field[setting])
 }

@@ -65,7 +65,7 @@ test('AlterConfigs replaces all settings, but does not end the retention by cons
   expect(await alter('jobs', 'segment.ms', '1000')).toBe(NONE)
   expect(await Promise.all(['orders', 'jobs'].map(configOf))).toEqual(before)
   expect(await alter('orders', 'retention.bytes', '7000000')).toBe(NONE)
-  expect(await configOf('orders')).toMatchObject({ retentionMs: 604_800_000, retentionBytes: 7_000_000 })
+  expect(await configOf('orders')).toMatchObject({ retentionMs: 0, retentionBytes: 7_000_000 })
 })
 
 test('IncrementalAlterConfigs changes what it names, and knows lists', async () => {

@@ -71,7 +71,7 @@ export function changesAtLevel(topic: string, changes: SettingChanges, level: To
 
 /**
  * Implements AlterConfigs: as in Kafka, omitted configs revert to their defaults. `untilConsumed` and `keys` are
- * preserved, because Kafka clients cannot set them and the default retention would delete unprocessed records.
+ * preserved, because Kafka clients cannot set them.
  *
  * @throws KafkaRefusal INVALID_CONFIG
  */
