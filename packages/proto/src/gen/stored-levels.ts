@@ -205,6 +205,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     resumes: 22,
     pauses: 22,
     letters: 22,
+    keeps_open: 23,
   },
   'millrace.v1alpha1.ConsumerGroupCheckpoint': {
     epoch: 2,
@@ -234,6 +235,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     key_rate_per_second: 12,
     letters_topic: 22,
     letters_drop: 22,
+    pass_parked: 23,
   },
   'millrace.v1alpha1.ConsumerOrder': {
     CONSUMER_ORDER_UNSPECIFIED: 2,
@@ -455,6 +457,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     key: 16,
     holds_key: 16,
     pauses: 22,
+    blocks_key: 23,
   },
   'millrace.v1alpha1.HandOutOutcome': {
     HAND_OUT_OUTCOME_UNSPECIFIED: 2,
@@ -578,6 +581,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     key: 16,
     holds_key: 16,
     has_letter: 22,
+    blocks_key: 23,
   },
   'millrace.v1alpha1.LockingRecord': {
     offset: 21,
@@ -745,6 +749,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     offsets: 2,
     drop: 2,
     waiting: 9,
+    frees_key: 23,
   },
   'millrace.v1alpha1.RemoveNodeCommand': {
     node: 1,
