@@ -40,9 +40,9 @@ export function storyOf(plan: Plan, recorder: Recorder, struck: readonly Struck[
     })),
   ]
   const { hosts: _, ...cluster } = plan.cluster
-  const { topics, groups, idWindowMs, forced, programs, callers } = plan
+  const { topics, groups, idWindowMs, idleMs, forced, programs, callers } = plan
   return [
-    ...[cluster, { topics, groups, idWindowMs, programs }, { callers }, { forced }].map(part =>
+    ...[cluster, { topics, groups, idWindowMs, idleMs, programs }, { callers }, { forced }].map(part =>
       JSON.stringify(part).replaceAll('"', ''),
     ),
     ...events.sort((a, b) => a.beganMs - b.beganMs).map(({ beganMs, text }) => `${seconds(beganMs)} ${text}`),

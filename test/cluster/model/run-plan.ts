@@ -24,6 +24,8 @@ import { violationsOf } from './rules/model.ts'
 
 /** Nodes notice a broken link, and hand over their leaderships, within this time. Until then they may still trust tokens. */
 const NOTICED_MS = 15_000
+/** Retention closes a segment and removes it within this time. */
+const RETAINED_MS = 4_000
 /** A caller waits this long before it repeats a call. */
 const REPEAT_MS = 700
 
@@ -35,7 +37,7 @@ export interface Verdict {
 }
 
 export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches): Promise<Verdict> {
-  using observer = new Observer(recorder, Object.keys(plan.topics))
+  using observer = new Observer(recorder, plan.topics)
   const cluster = await startDrawnCluster(recorder.world, plan.cluster)
   const firstBackup = Promise.withResolvers<Attempt<'backup'> | undefined>()
   const scene: FaultScene = {
@@ -64,6 +66,7 @@ export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches
     if (broken !== undefined) await sleep(broken.beganMs + NOTICED_MS - recorder.nowMs)
     await audit.finishErasures()
     await audit.lookAtAll()
+    if (plan.idleMs > 0) await idle(recorder.world, plan.idleMs)
     await audit.drain()
     scene.repair.abort()
     await audit.lookAtEachNode()
@@ -74,6 +77,13 @@ export async function runPlan(plan: Plan, recorder: Recorder, branches: Branches
     overdue.push(error.violation)
   }
   return { violations: [...recorder.histories.flatMap(violationsOf), ...overdue], findings, struck: faults.struck }
+}
+
+/** Lets days pass, by suspending all machines: their heartbeats alone would take hours to simulate. */
+async function idle(world: SimulatedWorld, idleMs: number): Promise<void> {
+  world.log(`${idleMs} ms pass`)
+  world.suspendedMs += idleMs
+  await sleep(RETAINED_MS)
 }
 
 /** Only a node whose files were harmed may have rebuilt a replica. The table's programs have further checks. */

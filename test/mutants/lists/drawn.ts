@@ -53,6 +53,11 @@ export const DRAWN: readonly Mutant[] = [
     from: "error === undefined ? KafkaError.NONE : coordinatorError(error, 'topic')",
     to: 'KafkaError.NONE',
   }),
+  drawn('topics-expire-by-default', 'a topic without a chosen limit removes its records after seven days', {
+    file: 'record/base/topic-fields.ts',
+    from: "  retentionMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 0 }",
+    to: "  retentionMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 604_800_000 }",
+  }),
   drawn('fold-drops-ids', 'erasing one key takes the ids from the other records of its batch', {
     file: 'topics/features/compaction/fold/fold-engine.ts',
     from: 'records.set.record(i)',

@@ -40,6 +40,8 @@ export class SimulatedWorld implements Scheduler {
   readonly ports: Ports
   /** Errors that fail the run regardless of its result, such as an uncaught exception. */
   readonly faults: string[] = []
+  /** The time in which all machines were suspended together. It counts for the time of day and the uptime, but not for timers. */
+  suspendedMs = 0
   events = 0
   logLines = 0
   /** Once the run is over, the immediates that its processes have set since. */

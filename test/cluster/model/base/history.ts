@@ -82,7 +82,7 @@ export interface TopicLog {
   readonly created: Applied
   deleted: Applied | undefined
   readonly isCompacted: boolean
-  /** `Infinity` without a limit. */
+  /** `Infinity` unless the topic's creator has chosen a limit. */
   readonly retentionMs: number
   readonly tombstoneRetentionMs: number
   readonly groups: Map<string, GroupSettings>

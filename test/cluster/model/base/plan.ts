@@ -19,7 +19,8 @@ export interface TopicPlan {
   readonly replication?: number
   readonly keys: boolean
   readonly keep?: 'latest'
-  readonly retentionMs: number
+  /** Absent if the topic is left with the default. */
+  readonly retentionMs?: number
   readonly tombstoneRetentionMs?: number
   readonly eraseWithinMs?: number
 }
@@ -100,13 +101,15 @@ export interface Plan {
   readonly forced: readonly string[]
   /** Programs of the table that run beside the calls, with checks of their own. */
   readonly programs: readonly string[]
+  /** The time that passes after the last fault, while the unfinished jobs wait. */
+  readonly idleMs: number
   readonly calls: readonly Call[]
   readonly faults: readonly Fault[]
 }
 
 /** The topic for dead letters. No drawn call names it. */
 export const LETTERS = 'letters'
-export const LETTERS_PLAN: TopicPlan = { partitions: 2, keys: true, retentionMs: 0 }
+export const LETTERS_PLAN: TopicPlan = { partitions: 2, keys: true }
 
 export const WORKERS_HOST = 'workers'
 

@@ -14,7 +14,7 @@ import { isErasure } from '../../../../packages/topics/src/partition/frame-marks
 import { decodeLogStart } from '../../../../packages/topics/src/partition/log-start.ts'
 import { type Header, nameIn } from '../base/calls.ts'
 import type { Applied, History, PartitionLog, StoredRecord, TopicLog } from '../base/history.ts'
-import { LETTERS } from '../base/plan.ts'
+import { LETTERS, type Plan } from '../base/plan.ts'
 import type { Recorder } from './recorder.ts'
 
 const DAY_MS = 86_400_000
@@ -51,7 +51,7 @@ function afterApply<M extends CheckpointedMachine>(
 
 export class Observer implements Disposable {
   readonly #recorder: Recorder
-  readonly #names: readonly string[]
+  readonly #topics: Plan['topics']
   readonly #undo: readonly (() => void)[]
   /** The newest entry of the catalogue that was noted, for each history. */
   readonly #catalogueIndexes = new Map<History, number>()
@@ -62,10 +62,10 @@ export class Observer implements Disposable {
   readonly #parkingIndexes = new WeakMap<PartitionLog, number>()
   readonly #machines = new Map<CheckpointedMachine, WorldProcess>()
 
-  /** @param names the topics to observe */
-  constructor(recorder: Recorder, names: readonly string[]) {
+  /** @param topics the topics to observe */
+  constructor(recorder: Recorder, topics: Plan['topics']) {
     this.#recorder = recorder
-    this.#names = names
+    this.#topics = topics
     this.#undo = [
       afterApply(CatalogueMachine.prototype, (machine, frame) => {
         const applied = this.#applied(machine, frame)
@@ -114,15 +114,16 @@ export class Observer implements Disposable {
     const { history } = this.#recorder
     if (applied.index <= (this.#catalogueIndexes.get(history) ?? 0)) return
     this.#catalogueIndexes.set(history, applied.index)
-    for (const name of this.#names) {
+    for (const [name, planned] of Object.entries(this.#topics)) {
       const info = state.topic(name)?.info
       const known = this.#recorder.topic(name)
       if (known !== undefined && info === undefined) known.deleted = applied
       if (info === undefined) continue
-      const { keep, retentionMs, tombstoneRetentionMs = DAY_MS } = info.config
+      const { keep, tombstoneRetentionMs = DAY_MS } = info.config
       const limits = {
         isCompacted: keep === 'latest',
-        retentionMs: retentionMs || Number.POSITIVE_INFINITY,
+        // Only a limit that the caller has chosen excuses a removal, whatever the catalogue says.
+        retentionMs: planned.retentionMs ?? Number.POSITIVE_INFINITY,
         tombstoneRetentionMs,
       }
       const topic: TopicLog = known ?? {

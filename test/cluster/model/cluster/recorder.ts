@@ -27,7 +27,7 @@ export class Recorder {
   }
 
   get nowMs(): number {
-    return this.world.nowUs / 1_000
+    return this.world.nowUs / 1_000 + this.world.suspendedMs
   }
 
   get history(): GrowingHistory {

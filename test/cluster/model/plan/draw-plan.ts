@@ -11,6 +11,8 @@ import type { BranchName } from './named-branches.ts'
 
 /** Some time limits are this long. */
 const LONG_MS = 60_000
+const DAY_MS = 86_400_000
+const IDLE_DAYS = [0, 0, 0, 0, 8, 400]
 const PROGRAMS = ['flows', 'results', 'streams', 'billing', 'jobs', 'sessions']
 
 /** The values that a seed may draw instead of the defaults. */
@@ -59,12 +61,16 @@ export function drawPlan(seed: number, branches: readonly BranchName[]): Plan {
   const faults = drawFaults(stream('faults'), { ...setting, calls }, workload.durationMs, branches)
   const mayRunPrograms =
     cluster.nodes === 3 && cluster.secure && workload.durationMs < LONG_MS && faults.every(sparesPrograms)
+  const idWindowMs = random.pick([1_000, 300_000, 300_000])
+  const programs = mayRunPrograms && random.chance(0.06) ? [random.pick(PROGRAMS)] : []
   return {
     seed,
     ...setting,
-    idWindowMs: random.pick([1_000, 300_000, 300_000]),
+    idWindowMs,
     forced: forced.map(({ name }) => name),
-    programs: mayRunPrograms && random.chance(0.06) ? [random.pick(PROGRAMS)] : [],
+    programs,
+    // A program would take the idle time for a stall.
+    idleMs: programs.length > 0 ? 0 : stream('the idle time').pick(IDLE_DAYS) * DAY_MS,
     calls,
     faults,
   }
@@ -108,7 +114,7 @@ function drawTopics(random: RandomStream, cluster: ClusterPlan, { ops, traits }:
       random.chance(0.15) && { replication: random.pick([1, 2, cluster.nodes]) }),
     keys,
     ...(keys && random.chance(0.25) && { keep: 'latest' }),
-    retentionMs: random.chance(0.15) ? random.between(1_000, 4_000) : 0,
+    ...(random.chance(0.15) && { retentionMs: random.between(1_000, 4_000) }),
     ...(keys && random.chance(ENABLED) && { tombstoneRetentionMs: 1_000 }),
     ...(keys && random.chance(ENABLED) && { eraseWithinMs: 2_000 }),
   })

@@ -8,6 +8,7 @@ export const GUARANTEES = {
   ids: 'An id is stored once within its window',
   reads: 'A read sees every record that was acknowledged before it began',
   gaps: 'The remaining records keep their offsets and fields',
+  unlimited: 'A topic loses nothing unless somebody chooses a limit',
   retention: 'removes no record early',
   backup: 'shows one moment',
   available: 'Calls succeed while a majority is connected',

@@ -179,7 +179,18 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
   'a read with a gap': ['reads', s => s.read([s.append(), s.append()].slice(1))],
   'a read without an id': ['gaps', s => s.read([{ ...s.append(s.drawn('id')), id: null }])],
   'a read of an erased key': ['reads', s => s.read([s.append(), s.erase()], 'k')],
-  'a trim that nobody asked for': ['retention', s => s.append() && s.log.starts.push({ ...s.entry, offset: 1 })],
+  'a removal from a topic without a limit, after a month': [
+    'unlimited',
+    s => s.append() && s.log.starts.push({ ...s.entry, appliedMs: 30 * 86_400_000, offset: 1 }),
+  ],
+  'a removal before the age of a limit': [
+    'retention',
+    s => {
+      s.topics[0] = { ...s.topics[0]!, retentionMs: 1_000 }
+      s.append()
+      s.log.starts.push({ ...s.entry, offset: 1 })
+    },
+  ],
   'a stale latest': [
     'keys',
     s => s.call({ op: 'latest', topic: 'a', key: 'k' }, { answer: { records: [s.append(), s.append()].slice(0, 1) } }),

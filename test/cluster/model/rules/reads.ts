@@ -106,7 +106,7 @@ function isTrimConfirmed(history: History, read: Attempt<'read'>, { partition, o
   )
 }
 
-/** A log loses its first records only to a trim, or at the age of its retention. */
+/** A log loses its first records only to a trim, or at the age of a limit that somebody has chosen. */
 export function* nothingIsRemovedEarly(history: History): Iterable<Violation> {
   const beginnings = new Map(history.attempts.map(({ id, beganMs }) => [id as number | undefined, beganMs]))
   for (const topic of history.topics)
@@ -122,7 +122,8 @@ export function* nothingIsRemovedEarly(history: History): Iterable<Violation> {
         if (foldedMs({ topic, log, record }) <= removedMs) return false
         return !trims.some(trim => trim.request.offset > record.offset && mayActBetween(trim, 0, removedMs))
       })
+      const guarantee = Number.isFinite(topic.retentionMs) ? 'retention' : 'unlimited'
       if (early !== undefined)
-        yield violation('retention', `${recordText(early)} of ${topic.name} was removed`, senderOf(early))
+        yield violation(guarantee, `${recordText(early)} of ${topic.name} was removed`, senderOf(early))
     }
 }

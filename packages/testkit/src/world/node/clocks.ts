@@ -50,14 +50,14 @@ replace(AbortSignal, 'timeout', (_, ms: number) => {
   return controller.signal
 })
 
-replace(Date, 'now', ({ nowUs, host }) => START_MS + host.skewMs + Math.floor(nowUs / 1_000))
+replace(Date, 'now', at => START_MS + at.host.skewMs + worldOf(at).suspendedMs + Math.floor(at.nowUs / 1_000))
 globalThis.Date = new Proxy(Date, {
   construct: (real, args, target) => Reflect.construct(real, args.length === 0 ? [real.now()] : args, target),
 })
 replace(performance, 'now', at => at.compute(at.host.eventUs * READING_SHARE) / 1_000)
 replace(performance, 'eventLoopUtilization', () => ({ idle: 1, active: 0, utilization: 0 }))
 replace(process.hrtime, 'bigint', ({ nowUs }) => BigInt(nowUs) * 1_000n)
-for (const owner of [process, os]) replace(owner, 'uptime', ({ nowUs }) => nowUs / 1e6)
+for (const owner of [process, os]) replace(owner, 'uptime', at => at.nowUs / 1e6 + worldOf(at).suspendedMs / 1_000)
 
 // The product derives limits from these figures, so they must not depend on the machine.
 replace(os, 'totalmem', () => 8 * 2 ** 30)
