@@ -52,6 +52,7 @@ export type {
   RecordReport,
 } from './features/groups/admin/open-records.ts'
 export type { WaitOptions } from './features/groups/admin/wait-for-job.ts'
+export type { GatherOptions } from './features/groups/admin/whole-answer.ts'
 export type { Confirmation } from './features/groups/consumer/confirmation.ts'
 export type { Consumption } from './features/groups/consumer/consumption.ts'
 export type { GroupDelivery, LaterOptions, NackOptions } from './features/groups/consumer/group-delivery.ts'

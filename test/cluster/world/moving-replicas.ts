@@ -284,7 +284,7 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     const topic = client.topic('orders', { value: text })
     await topic.appendMany(['one', 'two'].map(value => ({ partition: 1, value })))
     const worker = topic.consume({ group: 'billing' }).run((_, delivery) => delivery.park('declined'))
-    const parked = () => client.groups.openRecords('orders', 'billing', { state: 'parked' })
+    const parked = () => client.groups.openRecords('orders', 'billing', { state: 'parked', partial: true })
     await until('the parked records', async () => (await parked()).records.length === 2)
     await worker.stop()
     await stop(...cluster.nodes)
@@ -298,10 +298,18 @@ export const MOVING_REPLICAS: Readonly<Record<string, () => Promise<void>>> = {
     const spanning = await client.groups.openRecords('orders', 'billing', {
       after: { partition: 0, offset: 0 },
       max: 1,
+      partial: true,
     })
     assert.deepEqual(spanning.nodesMissing, [1, 2, 3])
     const missing = /a partition on node 1, 2, 3 does not answer/
     await assert.rejects(Array.fromAsync(client.groups.allOpenRecords('orders', 'billing')), missing)
+    await assert.rejects(client.groups.openRecords('orders', 'billing'), { code: 'NO_LEADER', message: missing })
+    await assert.rejects(client.groups.describe('orders', 'billing'), { code: 'NO_LEADER', message: /partition 0 are/ })
+    const described = await client.groups.describe('orders', 'billing', { partial: true })
+    assert.deepEqual(
+      described.partitions.map(({ leaderNode }) => leaderNode !== 0),
+      [false, true],
+    )
     const retry = ['groups', 'retry', 'orders', 'billing', '--reason', 'declined']
     await assert.rejects(shop.millrace(...retry), missing)
     await assert.rejects(client.groups.retry('orders', 'billing', { reason: 'declined', partition: 0 }), missing)

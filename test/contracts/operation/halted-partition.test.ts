@@ -134,11 +134,15 @@ test('Kafka clients read what lies before the entry, and their appends fail', as
 })
 
 async function expectHaltInDescriptions(): Promise<void> {
-  expect((await millrace('groups', 'describe', 'jobs', 'workers')).stdout).toMatch(REASON)
+  const described = await millrace('groups', 'describe', 'jobs', 'workers')
+  expect(described).toMatchObject({ exitCode: 1, stdout: expect.stringMatching(REASON) })
+  const listed = await millrace('groups', 'records', 'jobs', 'workers')
+  expect(listed).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('this list is incomplete') })
   const withReplica = urls[replicas().findIndex(replica => replica !== undefined)]!
   expect((await millrace('topics', 'describe', 'jobs', '--url', withReplica)).stdout).toMatch(REASON)
   for (const url of urls) {
     await using other = connect(url)
+    await expect(other.groups.describe('jobs', 'workers')).rejects.toMatchObject({ code: 'PARTITION_HALTED' })
     const { partitions } = await other.topics.describe('jobs')
     expect(partitions.map(({ haltReason }) => haltReason)).toEqual([HALTED.message, undefined])
   }

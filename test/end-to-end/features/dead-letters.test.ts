@@ -31,12 +31,12 @@ function startWorker(): ChildProcess {
 
 /** The sum of a count over the partitions; NaN while one has no leader. */
 async function total(topic: string, count: 'unsettled' | 'lettersWaiting'): Promise<number> {
-  const { partitions } = await client.groups.describe(topic, 'pay')
+  const { partitions } = await client.groups.describe(topic, 'pay', { partial: true })
   return partitions.reduce((sum, partition) => sum + (partition.leaderNode === 0 ? Number.NaN : partition[count]), 0)
 }
 
 async function connectedMembers(): Promise<number[]> {
-  const { partitions } = await client.groups.describe('charges', 'pay')
+  const { partitions } = await client.groups.describe('charges', 'pay', { partial: true })
   return partitions.map(({ members }) => members.filter(({ connected }) => connected).length)
 }
 

@@ -32,6 +32,7 @@ import { REPLICATION } from './replication.ts'
 import { RESULT_SIZES } from './result-sizes.ts'
 import { RESULTS } from './results.ts'
 import { SCHEDULES } from './schedules.ts'
+import { SETTINGS } from './settings.ts'
 import { STREAMS } from './streams.ts'
 import { TABLE } from './table.ts'
 import { WORKER_SHARES } from './worker-shares.ts'
@@ -57,6 +58,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REPEATS,
   ...KEYS,
   ...COMPACTION,
+  ...SETTINGS,
   ...STREAMS,
   ...RESULTS,
   ...JOB_ENDS,

@@ -62,7 +62,7 @@ test('records are taken and settled through any node', async () => {
     const settled = await call((node + 1) % 3, '/jobs/groups/billing/settle', { ack: [records[0]!.receipt] })
     expect(settled).toMatchObject({ settled: 1, lost: [] })
     const again = await call(node, '/jobs/groups/billing/settle', { ack: [records[0]!.receipt] })
-    expect(again).toMatchObject({ settled: 0, lost: [records[0]!.receipt] })
+    expect(again).toMatchObject({ settled: 1, lost: [] })
   }
   expect(values.toSorted()).toEqual(['a', 'b', 'c'])
   expect((await take(0, 'waitMs=100')).records).toEqual([])
@@ -166,8 +166,13 @@ test('records that wait, that are parked and that somebody has are listed in pag
     partitions.reduce((sum, partition) => sum + (partition as never as Record<string, object[]>)[name]!.length, 0)
   expect(['waitingRecords', 'parkedRecords', 'handedOutRecords', 'failed'].map(lengths)).toEqual([3, 7, 2, 10])
   await Promise.all([cluster.stop(2), cluster.stop(3)])
-  const gap = (): Promise<unknown> => call(0, '/jobs/groups/billing/records', undefined, 'GET')
-  await expect.poll(gap, { timeout: 20_000 }).toMatchObject({ nodesMissing: [2, 3] })
+  const get = (path: string): Promise<unknown> => call(0, `/jobs/groups/billing${path}`, undefined, 'GET')
+  await expect.poll(() => get('/records?partial=true'), { timeout: 20_000 }).toMatchObject({ nodesMissing: [2, 3] })
+  for (const path of ['', '/records'])
+    expect(await get(path)).toMatchObject({ status: 503, error: { code: 'NO_LEADER' } })
+  expect(await get('?partial=true')).toMatchObject({
+    partitions: expect.arrayContaining([expect.objectContaining({ leaderNode: 0 })]),
+  })
 })
 
 test('what a member holds stays its own over a restart of all nodes', async () => {

@@ -203,3 +203,29 @@ test('naming a topic for dead letters needs append there and consume here, and a
   expect(await statuses('no-append', consume)).toEqual(['PERMISSION_DENIED', 200, 403])
   expect(await statuses('both', append, consume)).toEqual(['done', 200, 403])
 })
+
+test('failure reasons are shown only to those who may see records, and only they can filter by them', async () => {
+  const admin = broker.adminToken!
+  await http(admin, 'POST', '', { name: 'signups', partitions: 1 })
+  for (const list of ['park', 'nack']) {
+    await http(admin, 'POST', '/signups/records', 'ann@example.com')
+    const { records } = (await http(admin, 'POST', '/signups/groups/mail/take?waitMs=20s')).body
+    const { receipt } = records![0]!
+    const failure = { receipt, reason: 'no mailbox ann@example.com', delayMs: 600_000 }
+    await http(admin, 'POST', '/signups/groups/mail/settle', { [list]: [failure] })
+  }
+  const { APPEND, CONSUME, MANAGE, READ } = Permission
+  for (const permission of [APPEND, MANAGE, READ, CONSUME]) {
+    const token = await tokenFor(`reasons-${permission}`, [[permission, 'signups']])
+    const maySee = permission === READ || permission === CONSUME
+    for (const path of ['', '/records', '/record?partition=0&offset=0', '/record?partition=0&offset=1']) {
+      const { status, body } = await http(token, 'GET', `/signups/groups/mail${path}`)
+      expect([status, JSON.stringify(body).includes('ann@')], `${permission} ${path}`).toEqual([200, maySee])
+    }
+    expect((await http(token, 'GET', '/signups/groups/mail/records?reason=guess')).status).toBe(maySee ? 200 : 403)
+    for (const action of ['retry', 'drop'])
+      expect((await http(token, 'POST', `/signups/groups/mail/${action}`, { reason: 'guess' })).status).toBe(403)
+    if (permission === MANAGE)
+      expect((await http(token, 'POST', '/signups/groups/mail/retry', { parkedBefore: 1 })).status).toBe(200)
+  }
+})

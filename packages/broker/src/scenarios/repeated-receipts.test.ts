@@ -59,3 +59,17 @@ test('without results the first outcome counts, and results after it are lost', 
   expect(await settle({ ack: [receipt], park: [receipt] })).toEqual({ settled: 1, lost: [receipt] })
   expect(await settle({ ack: [withResult(receipt, 'a')] })).toEqual({ settled: 0, lost: [receipt] })
 })
+
+test('a repeated acknowledgement is settled', async () => {
+  const receipt = await newReceipt()
+  for (let call = 0; call < 2; call++) expect(await settle({ ack: [receipt] })).toEqual({ settled: 1, lost: [] })
+  expect(await settle({ nack: [receipt] })).toEqual({ settled: 0, lost: [receipt] })
+})
+
+test('the acknowledgement of a revoked receipt is lost, even if another caller has done the job', async () => {
+  const revoked = await newReceipt()
+  expect(await post('groups/g/take-back', {})).toEqual({ taken: 1 })
+  const { records } = (await post('groups/g/take?waitMs=20s')) as { records: [{ receipt: string }] }
+  expect(await settle({ ack: [records[0].receipt] })).toEqual({ settled: 1, lost: [] })
+  expect(await settle({ ack: [revoked] })).toEqual({ settled: 0, lost: [revoked] })
+})

@@ -70,9 +70,12 @@ export function groupsCommand(terminal: Terminal): Command {
   groups.addCommand(
     inGroup('describe', 'show the progress, workers and failures of a group').action(
       async (topic: string, group: string, flags: JsonFlags) => {
-        const found = await withClient(flags, client => client.groups.describe(topic, group))
+        const found = await withClient(flags, client => client.groups.describe(topic, group, { partial: true }))
         if (flags.json === true) terminal.print(JSON.stringify(found))
         else printGroup(terminal, found)
+        const missing = found.partitions.filter(({ leaderNode }) => leaderNode === 0).map(({ partition }) => partition)
+        if (missing.length > 0)
+          throw new CliError(`partition ${missing.join(', ')} does not answer: this description is incomplete`)
       },
     ),
   )
@@ -119,7 +122,9 @@ function recordsCommand(terminal: Terminal): Command {
       if (flags.json === true) terminal.print(JSON.stringify(found))
       else printOpenRecords(terminal, found)
       if (found.nodesMissing.length > 0)
-        terminal.note(`a partition on node ${found.nodesMissing.join(', ')} does not answer: this list is incomplete`)
+        throw new CliError(
+          `a partition on node ${found.nodesMissing.join(', ')} does not answer: this list is incomplete`,
+        )
     })
 }
 
@@ -136,7 +141,12 @@ async function allPages(
   let after: OpenRecordsPage['next']
   do {
     const max = Math.min(1_000, count - records.length)
-    const page = await client.groups.openRecords(topic, group, { ...wanted, max, ...(after && { after }) })
+    const page = await client.groups.openRecords(topic, group, {
+      ...wanted,
+      max,
+      partial: true,
+      ...(after && { after }),
+    })
     records.push(...page.records)
     for (const node of page.nodesMissing) missing.add(node)
     reasons ??= page.reasons

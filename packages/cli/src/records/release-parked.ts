@@ -93,7 +93,10 @@ async function findParked(
   let after: Pick<OpenRecord, 'partition' | 'offset'> | undefined
   do {
     const wanted = { state: 'parked', reason, max: PAGE_SIZE, ...(key && { key }), ...(after && { after }) } as const
-    const { records, partitions, nodesMissing, next } = await groups.openRecords(topic, group, wanted)
+    const { records, partitions, nodesMissing, next } = await groups.openRecords(topic, group, {
+      ...wanted,
+      partial: true,
+    })
     if (nodesMissing.length > 0 && (partition === undefined || !partitions.includes(partition))) {
       const missing = `a partition on node ${nodesMissing.join(', ')} does not answer`
       throw new CliError(`parked records of group ${group}: ${missing}; try again`)

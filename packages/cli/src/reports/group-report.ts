@@ -182,7 +182,7 @@ function recordLine(record: OpenRecord, nowMs: number): string {
   const tries = formatCounted(attempts, 'attempt')
   const count = deaths === 0 ? tries : `${tries}, ${formatCounted(deaths, 'lost worker')}`
   const next = dueTime === undefined ? 'parked' : `again at ${new Date(dueTime).toISOString()}`
-  return `${place}: ${count}, ${next}: ${printable(error)}${ago && ` (${ago} ago)`}`
+  return `${place}: ${count}, ${next}${error && `: ${printable(error)}`}${ago && ` (${ago} ago)`}`
 }
 
 /** Formats a job's progress report: `: 40%, row 400 (2s ago)`. */

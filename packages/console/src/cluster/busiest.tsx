@@ -5,7 +5,7 @@ import { link } from '../base/link.ts'
 import { about, count, rate, size } from '../base/quantities.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRowRates } from '../base/use-rates.ts'
-import { numbersOfRow } from '../groups/group-state.ts'
+import { lagOf, numbersOfRow } from '../groups/group-state.ts'
 import { Heads } from '../parts/heads.tsx'
 import { unlessLost } from '../parts/row-list.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
@@ -101,7 +101,7 @@ function BusiestGroups({ groups: { groups, total }, atMs }: BusiestProps): VNode
                   </td>
                   <td class={`minor ${tone}`}>{title.replace(/[.:]$/, '')}</td>
                   <td class="n">{rate(perSecond)}</td>
-                  <td class="n">{unlessLost(row, count(numbers.open + numbers.handedOut + numbers.waiting))}</td>
+                  <td class="n">{unlessLost(row, count(lagOf(numbers)))}</td>
                 </tr>
               )
             })}

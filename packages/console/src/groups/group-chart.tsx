@@ -7,7 +7,7 @@ import { Chart, type Mark, type Point } from '../parts/chart.tsx'
 import { useHistory, useTail } from '../parts/history.ts'
 import { fittingSpan, HOUR_MS, SPANS, type Span } from '../parts/scale.ts'
 import type { GroupName } from './group-name.ts'
-import type { GroupNumbers } from './group-state.ts'
+import { type GroupNumbers, lagOf } from './group-state.ts'
 
 interface GroupChartProps {
   readonly name: GroupName
@@ -23,8 +23,8 @@ export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChart
   const names = ['open', 'parked', 'members'].map(part => `group/${topic}/${group}/${part}`)
   const history = useHistory(names, Math.max(FINE_HOURS, (chosen?.ms ?? 0) / HOUR_MS))
   const isWhole = numbers.missing === 0
-  const open = isWhole ? numbers.open + numbers.handedOut + numbers.waiting : undefined
-  const area = useTail(history?.get(names[0]!), open, atMs)
+  const lag = isWhole ? lagOf(numbers) : undefined
+  const area = useTail(history?.get(names[0]!), lag, atMs)
   const line = useTail(history?.get(names[1]!), isWhole ? numbers.parked : undefined, atMs)
   const span = chosen ?? fittingSpan([area], nowMs(), FINE_HOURS)
   return (
@@ -56,7 +56,11 @@ export function GroupChart({ name: { topic, group }, numbers, atMs }: GroupChart
         </span>
       </div>
       <Chart
-        label={`The lag is ${count(open ?? 0)} now, and ${count(numbers.parked)} more are parked.`}
+        label={
+          lag === undefined
+            ? 'The lag is unknown now.'
+            : `The lag is ${count(lag)} now, including ${count(numbers.parked)} parked.`
+        }
         span={span}
         area={area}
         line={line}

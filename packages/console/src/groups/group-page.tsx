@@ -35,7 +35,7 @@ export function GroupPage({ topic, group }: GroupName): VNode {
   const numbers = data && numbersOf(data, row)
   const rates = useRates(numbers?.missing === 0 ? { appended: numbers.appended, done: numbers.done } : undefined, atMs)
   const lost = data?.partitions.flatMap(({ partition, leaderNode }) => (leaderNode === 0 ? partition : [])) ?? []
-  // If no partition has a leader, all counts are 0. Hide them, since they would suggest an idle group.
+  // If no partition has a leader, no worker is listed. Hide the list, since it would suggest an idle group.
   const isKnown = lost.length !== data?.partitions.length
   return (
     <>
@@ -46,7 +46,7 @@ export function GroupPage({ topic, group }: GroupName): VNode {
       <Freshness {...polled} />
       {data !== undefined && numbers !== undefined && (
         <>
-          {isKnown && <RecordStages topic={topic} numbers={numbers} rates={rates} />}
+          {lost.length === 0 && <RecordStages topic={topic} numbers={numbers} rates={rates} />}
           <div class="two">
             <GroupChart name={name} numbers={numbers} atMs={atMs} />
             {isKnown && <Workers name={name} described={data} atMs={atMs} missing={missing} />}

@@ -40,6 +40,11 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
   }
 }
 
+/** The number of records that are not done, as `millrace groups describe` counts it. */
+export function lagOf({ open, handedOut, waiting, parked }: GroupNumbers): number {
+  return open + handedOut + waiting + parked
+}
+
 /** Whether records may be delayed on purpose. Only the consumer group's list row counts those. */
 export function mayDelay({ group, partitions }: Described): boolean {
   return hasKeyLimits(group) || partitions.some(({ waiting, pausedKeys }) => waiting + pausedKeys > 0)

@@ -13,7 +13,7 @@ import { changed, Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/
 import { fittingSpan, type Span } from '../parts/scale.ts'
 import { useSeesAllTopics } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
-import { type GroupRow, numbersOfRow, stateOf } from './group-state.ts'
+import { type GroupRow, lagOf, numbersOfRow, stateOf } from './group-state.ts'
 
 const POLL_MS = 5_000
 
@@ -110,7 +110,7 @@ function Row({ row, perSecond, span, points }: RowProps): VNode {
   const { topic, group } = row.group!
   const numbers = numbersOfRow(row)
   const { tone, title } = stateOf(numbers, {}, nowMs())
-  const { open, handedOut, waiting, oldestTime, parked, members } = numbers
+  const { oldestTime, parked, members } = numbers
   return (
     <tr>
       <td>
@@ -120,9 +120,9 @@ function Row({ row, perSecond, span, points }: RowProps): VNode {
       </td>
       <td class={`minor ${tone}`}>{title.replace(/[.:]$/, '')}</td>
       <td class="n minor">{rate(perSecond)}</td>
-      <td class="n">{unlessLost(row, count(open + handedOut + waiting))}</td>
+      <td class="n">{unlessLost(row, count(lagOf(numbers)))}</td>
       <td class="n minor">{oldestTime === undefined ? '–' : duration(nowMs() - oldestTime)}</td>
-      <td class={parked > 0 ? 'n bad' : 'n'}>{count(parked)}</td>
+      <td class={parked > 0 ? 'n bad' : 'n'}>{unlessLost(row, count(parked))}</td>
       <td class="n minor">{count(members)}</td>
       <td class="minor">{points !== undefined && <Spark points={points} span={span} label={`Lag of ${group}`} />}</td>
     </tr>

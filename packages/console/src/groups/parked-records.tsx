@@ -234,7 +234,8 @@ function Reason(props: ReasonProps): VNode {
     0,
   )
   const records = isOpen ? (all.data?.records ?? reason.records) : reason.records.slice(0, SHOWN)
-  const shown = visible(reason.text).trim() || 'no reason given'
+  const maySee = missing('read') === undefined || missing('consume') === undefined
+  const shown = visible(reason.text).trim() || (maySee ? 'no reason given' : 'reasons need the permission read')
   return (
     <tbody>
       <tr class="reason">

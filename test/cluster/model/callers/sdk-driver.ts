@@ -135,7 +135,12 @@ export const sdkDriver: NewDriver = (scene, caller) => {
     async openRecords({ topic: name, group }, { signal, answer }) {
       let after: OpenRecordsPage['next']
       do {
-        const page = await client.groups.openRecords(name, group, { max: PAGE_MAX, signal, ...(after && { after }) })
+        const page = await client.groups.openRecords(name, group, {
+          max: PAGE_MAX,
+          partial: true,
+          signal,
+          ...(after && { after }),
+        })
         if (page.nodesMissing.length > 0) throw new NoAnswer('NODES_MISSING', `${page.nodesMissing}`)
         const failed = page.records.filter(({ state }) => state !== 'handedOut')
         answer.failed = [...(answer.failed ?? []), ...failed.map(({ partition, offset }) => ({ partition, offset }))]

@@ -19,7 +19,7 @@ import { type Columns, cutRows, isWanted } from './row-page.ts'
 
 const COLUMNS: Columns<GroupRow> = {
   name: ({ group }) => `${group!.topic}/${group!.group}`,
-  open: row => row.open,
+  open: row => row.open + BigInt(row.handedOut + row.waiting + row.parked),
   oldest: row => row.oldestTime,
   parked: row => row.parked,
   members: row => row.members,

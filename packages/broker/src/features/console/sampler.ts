@@ -44,7 +44,7 @@ export class Sampler {
     for (const totalsOfGroup of (await this.#groups.read()).values()) {
       const { topic, group, doneHere, unsettled, parked, oldestMs, members } = totalsOfGroup
       const name = `group/${topic}/${group}`
-      value(`${name}/open`, unsettled - parked)
+      value(`${name}/open`, unsettled)
       value(`${name}/parked`, parked)
       value(`${name}/oldest`, oldestMs === Number.POSITIVE_INFINITY ? 0 : Math.max(0, wallMs() - oldestMs) / 1_000)
       value(`${name}/members`, members.size)

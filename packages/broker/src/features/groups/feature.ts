@@ -64,6 +64,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
         ...one.handedOutRecords,
         ...one.waitingRecords,
         ...one.parkedRecords,
+        ...one.failed,
         one.blockingKey,
       ]),
     ),

@@ -29,6 +29,8 @@ export function groupJson({ topic, group, order, settings }: ConsumerGroup): obj
 }
 
 export function partitionJson(partition: GroupPartition): object {
+  const { leaderNode, haltReason } = partition
+  if (leaderNode === 0) return { partition: partition.partition, leaderNode, haltReason }
   const { members, failed, handedOutRecords, waitingRecords, parkedRecords, blockingKey, ...others } = partition
   return {
     ...plainFields(others),

@@ -8,7 +8,15 @@ import {
   type StartPosition,
   unreadTombstoneWarnings,
 } from '@millrace/proto'
-import { definedOnly, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
+import {
+  definedOnly,
+  descriptionGap,
+  fieldsIn,
+  GROUP_FIELDS,
+  MillraceError,
+  numbersOf,
+  pageGap,
+} from '@millrace/record'
 import * as v from 'valibot'
 import { renderRecord } from '../../../base/text/record-line.ts'
 import { parseTime } from '../../../base/text/time.ts'
@@ -18,7 +26,7 @@ import { groupJson, kafkaMemberJson, openRecordsJson, partitionJson, STATES } fr
 import { sendJson, sendJsonText, warningsJson } from '../http-error.ts'
 import { closedObject, membersOf, numberOf, readObject } from '../json-body.ts'
 import { KEY_MEMBERS, keyField, parameterBytes } from '../key-json.ts'
-import { numberParameter, parseQuery } from '../query.ts'
+import { booleanParameter, numberParameter, parseQuery } from '../query.ts'
 import type { RouteCall } from '../route-call.ts'
 
 const groups = GroupService.method
@@ -101,8 +109,10 @@ export async function createGroupRoute(route: RouteCall): Promise<void> {
 }
 
 export async function describeGroupRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
-  parseQuery(query, [])
+  const isPartial = booleanParameter(parseQuery(query, ['partial']), 'partial')
   const described = await call(groups.describeGroup, { topic, group })
+  const gap = descriptionGap({ topic, group }, described)
+  if (gap !== undefined && !isPartial) throw gap
   sendJson(response, 200, {
     ...groupJson(described.group!),
     partitions: described.partitions.map(partitionJson),
@@ -112,7 +122,8 @@ export async function describeGroupRoute({ call, topic, query, response, group }
 
 /** Lists a page of the records that are handed out, awaiting a retry, or parked. */
 export async function openRecordsRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
-  const parameters = parseQuery(query, ['state', 'reason', 'member', 'key', 'keyEncoding', 'after', 'max'])
+  const parameters = parseQuery(query, ['state', 'reason', 'member', 'key', 'keyEncoding', 'after', 'max', 'partial'])
+  const isPartial = booleanParameter(parameters, 'partial')
   const { state = 'all', reason = '', after = '', key } = parameters
   if (!Object.hasOwn(STATES, state)) {
     const known = Object.keys(STATES).join(', ')
@@ -132,6 +143,8 @@ export async function openRecordsRoute({ call, topic, query, response, group }: 
     size: numberParameter(parameters, 'max') ?? 0,
     ...(key !== undefined && { key: parameterBytes(parameters, 'key', key) }),
   })
+  const gap = pageGap({ topic, group }, answer)
+  if (gap !== undefined && !isPartial) throw gap
   sendJson(response, 200, openRecordsJson(answer))
 }
 

@@ -11,10 +11,12 @@ import {
   checkNumber,
   checkOptions,
   defaultsOf,
+  descriptionGap,
   fieldsIn,
   GROUP_FIELDS,
   MillraceError,
   numbersOf,
+  pageGap,
 } from '@millrace/record'
 import { toCaller } from '../../../base/caller-error.ts'
 import { warn } from '../../../base/warning.ts'
@@ -47,6 +49,7 @@ import {
   wireState,
 } from './open-records.ts'
 import { type WaitOptions, waitForJob } from './wait-for-job.ts'
+import { type GatherOptions, wholeAnswer } from './whole-answer.ts'
 
 /** The numeric settings, with defaults filled in. Mapping over `keyof` keeps their docstrings. */
 type StoredSettings = { readonly [Name in keyof Omit<GroupSettings, 'deadLetters'>]-?: number }
@@ -74,7 +77,7 @@ export interface ConsumerGroup extends StoredSettings {
 export interface GroupPartition {
   /** The partition's number, from 0. */
   readonly partition: number
-  /** Node id of the leader. 0 if no leader responded, in which case the other fields are unknown. */
+  /** Node id of the leader. With `partial`, it is 0 if no leader responded, and the other fields are then unknown. */
   readonly leaderNode: number
   /** Why all replicas of the partition have halted. Absent while any replica can make progress. */
   readonly haltReason?: string
@@ -166,7 +169,7 @@ export interface MatchingOptions extends Omit<ParkedOptions, 'offsets'> {
   readonly key?: string | Uint8Array
   /**
    * Selects only records that failed with this reason; `#` matches any number. `drop` compares all other numbers
-   * exactly, while `retry` compares only status codes, as in `HTTP 404`.
+   * exactly, while `retry` compares only status codes, as in `HTTP 404`. Needs the permission `read` or `consume`.
    */
   readonly reason?: string | undefined
   /** Selects only records parked before this time, given as a `Date` or in milliseconds since 1970. */
@@ -236,12 +239,18 @@ export class GroupAdmin {
 
   /**
    * Returns a consumer group's settings, members and progress per partition.
-   * @throws UNKNOWN_TOPIC, UNKNOWN_GROUP, like every method that needs an existing group
+   * @throws NO_LEADER or PARTITION_HALTED if a partition's counts are unknown; UNKNOWN_TOPIC, UNKNOWN_GROUP, like every
+   * method that needs an existing group
    */
-  async describe(topic: string, group: string, options: CallOptions = {}): Promise<GroupDescription> {
-    checkOptions('groups.describe()', options, SIGNAL)
+  async describe(topic: string, group: string, options: GatherOptions = {}): Promise<GroupDescription> {
+    checkOptions('groups.describe()', options, ['partial', 'signal'])
     const request = { topic, group }
-    const answer = await this.#directory.call(({ groups }, call) => groups.describeGroup(request, call), options.signal)
+    const answer = await wholeAnswer(
+      this.#directory,
+      ({ groups }, call) => groups.describeGroup(request, call),
+      description => descriptionGap(request, description),
+      options,
+    )
     return {
       ...described(present(answer.group)),
       partitions: answer.partitions.map(partitionOf),
@@ -253,14 +262,25 @@ export class GroupAdmin {
    * Returns one page of the open records: those that are handed out, await redelivery, or are parked.
    *
    * @param options `after` is the previous page's `next`; `max` is the page size (default 100, at most 1,000)
+   * @throws NO_LEADER if a partition does not respond
    */
   async openRecords(
     topic: string,
     group: string,
-    options: OpenRecordsOptions & { readonly after?: OpenRecordsPage['next']; readonly max?: number | undefined } = {},
+    options: OpenRecordsOptions &
+      GatherOptions & { readonly after?: OpenRecordsPage['next']; readonly max?: number | undefined } = {},
   ): Promise<OpenRecordsPage> {
-    checkOptions('groups.openRecords()', options, ['state', 'reason', 'member', 'key', 'after', 'max', 'signal'])
-    const { state, reason = '', member = 0, after, max = 0, signal } = options
+    checkOptions('groups.openRecords()', options, [
+      'state',
+      'reason',
+      'member',
+      'key',
+      'after',
+      'max',
+      'partial',
+      'signal',
+    ])
+    const { state, reason = '', member = 0, after, max = 0 } = options
     checkNumber('pageMax', max, 'max')
     const key = wireKey(options)
     if (after !== undefined) {
@@ -277,7 +297,12 @@ export class GroupAdmin {
       size: max,
       ...(key && { key }),
     }
-    const answer = await this.#directory.call(({ groups }, call) => groups.listOpenRecords(request, call), signal)
+    const answer = await wholeAnswer(
+      this.#directory,
+      ({ groups }, call) => groups.listOpenRecords(request, call),
+      page => pageGap(request, page),
+      options,
+    )
     if (key !== undefined && !answer.isByKey) throw unknownToNode('key')
     const records = answer.records.map(openRecord)
     return {
@@ -304,7 +329,12 @@ export class GroupAdmin {
     checkOptions('groups.allOpenRecords()', options, ['state', 'reason', 'member', 'key', 'signal'])
     let next: OpenRecordsPage['next']
     do {
-      const page = await this.openRecords(topic, group, { ...options, max: 1_000, ...(next && { after: next }) })
+      const page = await this.openRecords(topic, group, {
+        ...options,
+        partial: true,
+        max: 1_000,
+        ...(next && { after: next }),
+      })
       if (page.nodesMissing.length > 0) {
         const nodes = page.nodesMissing.join(', ')
         throw new MillraceError('UNREACHABLE', `open records of ${group}: a partition on node ${nodes} does not answer`)

@@ -49,7 +49,10 @@ export interface FailedRecord {
   readonly deaths: number
   /** Time of the next attempt, in milliseconds since 1970. Undefined if the record is parked. */
   readonly dueTime: number | undefined
-  /** The last failure's reason, of at most 200 characters. Empty if there is none. */
+  /**
+   * The last failure's reason, of at most 200 characters. Empty if there is none, and for callers that may neither read the
+   * topic nor consume it as this group.
+   */
   readonly error: string
 }
 
@@ -101,6 +104,7 @@ export interface OpenRecordsOptions extends CallOptions {
   readonly state?: OpenRecord['state'] | undefined
   /**
    * Lists only records that failed with this reason. Numbers in it are ignored, except status codes as in `HTTP 404`.
+   * Needs the permission `read` or `consume`.
    */
   readonly reason?: string | undefined
   /** Lists only records held by this member. */
@@ -115,6 +119,7 @@ export interface OpenRecordsPage {
   readonly records: readonly OpenRecord[]
   /**
    * Failure reasons, most frequent first, on the first page only. Numbers other than status codes are replaced by `#`.
+   * Empty for callers that may neither read the topic nor consume it as this group.
    */
   readonly reasons: readonly {
     readonly reason: string
@@ -125,7 +130,7 @@ export interface OpenRecordsPage {
   readonly next: Pick<OpenRecord, 'partition' | 'offset'> | undefined
   /** The partitions that were searched. */
   readonly partitions: readonly number[]
-  /** The nodes of the partitions that did not respond, whose records are missing from this page. */
+  /** With `partial`: the nodes of the partitions that did not respond, whose records are missing from this page. */
   readonly nodesMissing: readonly number[]
 }
 

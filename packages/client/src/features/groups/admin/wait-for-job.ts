@@ -79,7 +79,8 @@ function notDone(name: GroupName, found: FoundRecord | undefined): MillraceError
       state: 'none',
     })
   const { state } = found
-  if ('error' in found) return failure(`the job is parked: ${found.error}`, { state, error: found.error })
+  if ('error' in found)
+    return failure(`the job is parked${found.error && `: ${found.error}`}`, { state, error: found.error })
   const outcome = 'outcome' in found ? found.outcome : undefined
   if (state === 'removed' && outcome !== 'removed')
     return failure('the job is older than the log, or than the start of the group', {

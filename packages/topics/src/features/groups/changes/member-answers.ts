@@ -9,7 +9,7 @@ import { type TakeBack, takeBackOf } from './take-backs.ts'
 import type { WithheldAnswers } from './withheld-answers.ts'
 
 interface AnswerParts {
-  readonly state: Pick<ConsumerGroupState, 'isSettled' | 'listed'>
+  readonly state: Pick<ConsumerGroupState, 'isSettled' | 'knownOutcomeOf' | 'listed'>
   readonly members: Pick<MemberTable, 'notify' | 'nowMs' | 'countDone' | 'noteServed'>
   readonly results: Pick<QueuedResults, 'withRefusals'>
   readonly withheld: WithheldAnswers
@@ -24,6 +24,13 @@ const ENDED_AS = {
   superseded: 'taken',
   died: 'taken',
 } as const
+
+const REVOKED_FENCES_MAX = 256
+/**
+ * The latest hand-outs that this node has taken from the members of a group, oldest first. They are kept with the group's
+ * state, because an idle group has no leader objects.
+ */
+const revokedFences = new WeakMap<AnswerParts['state'], Set<number>>()
 
 export class MemberAnswers {
   readonly #parts: AnswerParts
@@ -41,6 +48,7 @@ export class MemberAnswers {
       const wasTaken =
         outcome === 'returned' && (lost?.has(member) === true || this.#wasTakenBack(takeBacks, member, offsets))
       if (outcome === 'done') members.countDone(member, offsets.length)
+      else if (wasTaken || lost?.has(member) === true) this.#noteRevoked(fence)
       const message = { type: 'ended', fence, offsets, as: wasTaken ? 'taken' : ENDED_AS[outcome] } as const
       for (const exact of results.withRefusals(message)) this.send(member, exact)
     }
@@ -80,6 +88,23 @@ export class MemberAnswers {
     if (outcome !== 'parked') return !state.isSettled(offset)
     const listed = state.listed.get(offset)
     return listed !== undefined && listed.dueMs === undefined
+  }
+
+  /**
+   * Whether an acknowledgement of a record that has left its hand-out repeats one that has counted. A member whose hand-out
+   * was revoked must learn of that even if another member has done the record, or it would go on with the key.
+   */
+  isRepeatedAck(fence: number, offset: number): boolean {
+    const { state } = this.#parts
+    return state.knownOutcomeOf(offset) === 'done' && revokedFences.get(state)?.has(fence) !== true
+  }
+
+  #noteRevoked(fence: number): void {
+    const { state } = this.#parts
+    const fences = revokedFences.get(state) ?? new Set()
+    revokedFences.set(state, fences.add(fence))
+    const [oldest = fence] = fences
+    if (fences.size > REVOKED_FENCES_MAX) fences.delete(oldest)
   }
 
   /**

@@ -34,7 +34,7 @@ interface QueueParts {
   readonly members: Pick<MemberTable, 'nowMs' | 'noteActivity'>
   readonly inFlight: Pick<ChangesInFlight, 'settlements'>
   readonly results: QueuedResults
-  readonly answers: Pick<MemberAnswers, 'send' | 'notHeld' | 'isAsSettled'>
+  readonly answers: Pick<MemberAnswers, 'send' | 'notHeld' | 'isAsSettled' | 'isRepeatedAck'>
   readonly withheld: Pick<WithheldAnswers, 'withhold'>
   readonly cancelLocks: Pick<CancelLocks, 'settled'>
   readonly latePauses: Pick<LatePauses, 'isLate'>
@@ -133,10 +133,10 @@ export class SettlementQueue {
    * Settles a record for a polling caller, whichever member holds it, or renews the lease if there is no outcome. The
    * caller waits for the commit.
    *
-   * @returns false if the record is no longer held under this fence
+   * @returns false if the record is no longer held under this fence, unless the call repeats its acknowledgement
    */
   settleTaken({ fence, offset, outcome, results, ...details }: TakenResult): boolean {
-    const { state, members, cancelLocks, withheld } = this.#parts
+    const { state, members, cancelLocks, withheld, answers } = this.#parts
     const handOut = state.handOuts.get(fence)
     if (handOut?.records.has(offset) !== true) {
       const cancelled = state.lockedByCancel.get(offset)
@@ -144,7 +144,7 @@ export class SettlementQueue {
       else if (cancelled?.fence === fence) members.noteActivity(cancelled.member)
       // A retry waits for the results to arrive, like the original call.
       if (results !== undefined) withheld.withhold({ fence, offset }, members.nowMs)
-      return false
+      return outcome === 'done' && results === undefined && answers.isRepeatedAck(fence, offset)
     }
     members.noteActivity(handOut.member)
     if (results !== undefined) this.settleWithResults(handOut.member, { fence, offset, results })
