@@ -263,8 +263,9 @@ export class Client {
   /**
    * Closes the client in two steps, each of at most `closeTimeoutMs`. First it stops its workers, and accepts all calls
    * until their handlers have returned. Then it refuses new calls, waits for pending appends, and rejects those that
-   * remain. Reads fail with SHUTTING_DOWN and live observables complete. When called from a worker's handler, it
-   * resolves immediately, and the client closes after the handler ends.
+   * remain. A handler that is still running keeps its key until it returns, for 45 s at most. Reads fail with
+   * SHUTTING_DOWN and live observables complete. When called from a worker's handler, it resolves immediately, and the
+   * client closes after the handler ends.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close()

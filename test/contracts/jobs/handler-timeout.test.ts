@@ -47,9 +47,9 @@ test('a handler that takes too long has failed once, and its result does not cou
     },
     { onFailure: error => failures.push(error) },
   )
-  // In the order of its key, and while the first handler runs on.
-  await expect.poll(() => seen).toEqual(['slow 1', 'slow 2', 'next 1'])
+  await expect.poll(() => failures).toHaveLength(1)
   resolve()
+  await expect.poll(() => seen).toEqual(['slow 1', 'slow 2', 'next 1'])
   await expect
     .poll(() => answers)
     .toEqual([expect.objectContaining(TIMEOUT), expect.objectContaining({ code: 'RECORD_TAKEN_BACK' })])

@@ -39,6 +39,25 @@ test('of the SDK no timer is left after close()', async () => {
   expect(await timersAfter(`const target = ${JSON.stringify(broker.url)}\n${USE_CLIENT}`)).toEqual([])
 })
 
+test('a handler that never returns keeps its key after close(), but not the process', async () => {
+  await using broker = await startBroker({ topics: { jobs: {} } })
+  const program = `
+import { connect, text } from '@millrace/client'
+
+const client = connect(${JSON.stringify(broker.url)}, { closeTimeoutMs: 20 })
+const jobs = client.topic('jobs', { value: text })
+await jobs.append({ key: 'k', value: 'a' })
+await new Promise(started => jobs.consume({ group: 'g' }).run(() => new Promise(started)))
+await client.close()
+`
+  expect(await timersAfter(program)).toEqual([])
+  // A process that had waited until the handler counts as lost would have returned the record.
+  const answer = await fetch(`${broker.url}/v1/topics/jobs/groups/g`)
+  expect(await answer.json()).toMatchObject({
+    partitions: expect.arrayContaining([expect.objectContaining({ handedOut: 1 })]),
+  })
+})
+
 test('nor of a broker in the same process', async () => {
   expect(await timersAfter(`${START_BROKER}${USE_CLIENT}await target.close()`)).toEqual([])
 })

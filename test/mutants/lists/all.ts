@@ -31,6 +31,7 @@ import { REPEATS } from './repeats.ts'
 import { REPLICATION } from './replication.ts'
 import { RESULT_SIZES } from './result-sizes.ts'
 import { RESULTS } from './results.ts'
+import { RUNNING_HANDLERS } from './running-handlers.ts'
 import { SCHEDULES } from './schedules.ts'
 import { SETTINGS } from './settings.ts'
 import { STREAMS } from './streams.ts'
@@ -73,5 +74,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...GUARDS,
   ...BROKER,
   ...CLIENT,
+  ...RUNNING_HANDLERS,
   ...DRAWN,
 ]

@@ -125,6 +125,6 @@ function startHeartbeat(): void {
 }
 
 /** Browser timers are plain numbers and need no `unref`. */
-function unref(timer: ReturnType<typeof setTimeout>): void {
+export function unref(timer: ReturnType<typeof setTimeout>): void {
   if (typeof timer === 'object') timer.unref()
 }

@@ -125,7 +125,10 @@ export function processEach<T, K>(
       return () => {
         subscription.unsubscribe()
         over.abort()
-        for (const { delivery } of waiting.splice(0)) workLeft.get(delivery.signal)?.()
+        for (const { delivery } of waiting.splice(0)) {
+          workLeft.get(delivery.signal)?.()
+          delivery.release?.({ delayMs: 0 })
+        }
       }
     })
 }

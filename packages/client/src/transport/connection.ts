@@ -34,6 +34,8 @@ export interface Wire {
   readonly reset: (reason: Error) => void
   /** Returns true if the transport lacks bidirectional streams, which append streams need. Default false. */
   readonly isOneWay?: () => boolean
+  /** Sets whether open calls keep the process alive. They do by default. */
+  readonly setKeepsAlive?: (keepsAlive: boolean) => void
 }
 
 /** Creates the transport for a node's base URL. It must not connect before the first call. */
@@ -50,6 +52,7 @@ export interface Connection {
   readonly flows: Client<typeof FlowService>
   readonly reset: (reason: Error) => void
   readonly isOneWay: () => boolean
+  readonly setKeepsAlive: (keepsAlive: boolean) => void
   /**
    * Aborts a unary call that is still waiting for its token.
    * @returns its error, or undefined if it may have been sent
@@ -60,16 +63,24 @@ export interface Connection {
 /** Reserved capacity for one read stream on a connection. */
 export interface ReadLease {
   readonly connection: Connection
+  /** Lets the process end although this stream is open. */
+  unref(): void
   release(): void
 }
 
 interface ReadConnection {
   readonly connection: Connection
   streams: number
+  /** The streams that do not keep the process alive. */
+  readonly unreferenced: Set<ReadLease>
 }
 
 /** Maximum read streams per connection. Brokers allow 1,000 by default. */
 const READ_STREAMS_MAX = 256
+
+function updateKeepsAlive({ connection, streams, unreferenced }: ReadConnection): void {
+  connection.setKeepsAlive(unreferenced.size === 0 || streams > unreferenced.size)
+}
 
 export class ConnectionPool {
   readonly #dial: Dial
@@ -77,6 +88,8 @@ export class ConnectionPool {
   readonly #byUrl = new Map<string, Connection>()
   readonly #reads = new Map<string, ReadConnection[]>()
   #closed: Error | undefined
+  /** Number of callers whose read streams outlast `close`. */
+  #holds = 0
 
   constructor(dial: Dial, token?: ClientToken) {
     this.#dial = dial
@@ -86,6 +99,7 @@ export class ConnectionPool {
   get(url: string): Connection {
     const known = this.#byUrl.get(url)
     if (known !== undefined) return known
+    if (this.#closed !== undefined) throw this.#closed
     const connection = this.#open(url)
     this.#byUrl.set(url, connection)
     return connection
@@ -99,32 +113,54 @@ export class ConnectionPool {
     this.#reads.set(url, connections)
     let available = connections.find(({ streams }) => streams < READ_STREAMS_MAX)
     if (available === undefined) {
-      available = { connection: this.#open(url), streams: 0 }
+      available = { connection: this.#open(url), streams: 0, unreferenced: new Set() }
       connections.push(available)
     }
     const taken = available
     taken.streams++
-    return {
+    updateKeepsAlive(taken)
+    const lease: ReadLease = {
       connection: taken.connection,
+      unref: () => {
+        taken.unreferenced.add(lease)
+        updateKeepsAlive(taken)
+      },
       release: () => {
         taken.streams--
+        taken.unreferenced.delete(lease)
+        updateKeepsAlive(taken)
       },
+    }
+    return lease
+  }
+
+  /** Keeps read streams available after `close`, until the returned function is called. */
+  holdReads(): () => void {
+    this.#holds++
+    return () => {
+      this.#holds--
+      if (this.#closed !== undefined) this.#closeReads(this.#closed)
     }
   }
 
   /** Ends all connections. `get` and `read` throw `reason` from then on. */
   close(reason: Error): void {
     this.#closed = reason
-    this.#token?.close(reason)
+    this.#closeReads(reason)
     for (const connection of this.#byUrl.values()) connection.reset(reason)
-    for (const { connection } of [...this.#reads.values()].flat()) connection.reset(reason)
     this.#byUrl.clear()
+  }
+
+  #closeReads(reason: Error): void {
+    if (this.#holds > 0) return
+    this.#token?.close(reason)
+    for (const { connection } of [...this.#reads.values()].flat()) connection.reset(reason)
     this.#reads.clear()
   }
 
   #open(url: string): Connection {
-    if (this.#closed !== undefined) throw this.#closed
-    const { transport: plain, reset, isOneWay = () => false } = this.#dial(url)
+    if (this.#closed !== undefined && this.#holds === 0) throw this.#closed
+    const { transport: plain, reset, isOneWay = () => false, setKeepsAlive = () => {} } = this.#dial(url)
     const limited = limitedTransport(url, plain)
     // A call's timeout starts only after its token has been obtained.
     const transport = this.#token === undefined ? limited : authorizedTransport(limited, this.#token)
@@ -139,6 +175,7 @@ export class ConnectionPool {
       flows: createClient(FlowService, transport),
       reset,
       isOneWay,
+      setKeepsAlive,
       recall: request => this.#token?.recall(request),
     }
   }

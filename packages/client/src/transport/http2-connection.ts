@@ -18,6 +18,7 @@ export class Http2Connection {
   readonly #sessions = new Set<Http2Session>()
   /** The most recently opened HTTP/2 session, which may have ended. */
   #newest: Http2Session | undefined
+  #keepsAlive = true
 
   constructor(url: string, credentials: Credentials) {
     const { origin, host } = new URL(url)
@@ -56,6 +57,13 @@ export class Http2Connection {
   /** Required by connect-node. Does nothing, because sessions track received bytes themselves. */
   notifyResponseByteRead(): void {}
 
+  /** Sets whether any stream may keep the process alive. */
+  setKeepsAlive(keepsAlive: boolean): void {
+    if (keepsAlive === this.#keepsAlive) return
+    this.#keepsAlive = keepsAlive
+    for (const session of this.#sessions) session.setKeepsAlive(keepsAlive)
+  }
+
   /** Ends all calls and the connection. The next call opens it again. */
   reset(reason: Error): void {
     for (const session of this.#sessions) session.end(reason)
@@ -83,6 +91,7 @@ export class Http2Connection {
     } catch (error) {
       throw notConnected(this.authority, error)
     }
+    session.setKeepsAlive(this.#keepsAlive)
     this.#newest = session
     this.#sessions.add(session)
     void session.closed.then(() => {

@@ -48,6 +48,8 @@ export class Http2Session {
   #streams = 0
   /** Number of streams that keep the process alive. */
   #keepAliveStreams = 0
+  /** Whether those streams may do so. */
+  #keepsAlive = true
   #bytesReceived = 0
   #receivedAt = Number.POSITIVE_INFINITY
   /** The in-flight ping. It is shared because Node allows only ten unanswered pings. */
@@ -114,13 +116,21 @@ export class Http2Session {
         : 'refuses the call before it begins (REFUSED_STREAM)'
       error.cause ??= new NotProcessedError(`${this.#authority} ${why}`, { isRefused: true })
     })
-    if (keepsAlive && ++this.#keepAliveStreams === 1) this.#http2.ref()
+    if (keepsAlive && ++this.#keepAliveStreams === 1 && this.#keepsAlive) this.#http2.ref()
     if (++this.#streams === 1) this.#scheduleCheck()
     stream.once('close', () => {
       if (keepsAlive && --this.#keepAliveStreams === 0) this.#http2.unref()
       if (--this.#streams === 0) this.#startIdleTimer()
     })
     return stream
+  }
+
+  /** Sets whether any stream may keep the process alive. */
+  setKeepsAlive(keepsAlive: boolean): void {
+    this.#keepsAlive = keepsAlive
+    if (this.#keepAliveStreams === 0) return
+    if (keepsAlive) this.#http2.ref()
+    else this.#http2.unref()
   }
 
   end(reason: Error): void {

@@ -28,6 +28,7 @@ export function nodeDial(url: string, credentials: Credentials = new Credentials
   return {
     transport: choice,
     isOneWay: () => choice.isHttp1,
+    setKeepsAlive: keepsAlive => connection.setKeepsAlive(keepsAlive),
     reset(reason) {
       connection.reset(reason)
       agent.destroy()

@@ -98,6 +98,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
       'ConsumeRequest.joins': PARTITION_ITEMS_MAX,
       'ConsumeRequest.settlements': 65_536,
       'ConsumeRequest.begun': 65_536,
+      'ConsumeRequest.accompanied': 65_536,
       'ConsumeRequest.reports': 1_024,
       'PartitionJoin.fences': 65_536,
       // A run-length encoded offset list needs up to two numbers for each record that a consumer group can have open in

@@ -12,6 +12,7 @@ import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import type { HandledAs, SettleDetails } from '../member/held-record.ts'
 import type { Report } from '../member/report-queue.ts'
 import { Confirmation } from './confirmation.ts'
+import { currentRun } from './current-handler.ts'
 import type { FailureLog } from './failure-log.ts'
 import { failureReason } from './failure-reason.ts'
 import { validReport } from './valid-report.ts'
@@ -41,6 +42,8 @@ export interface RecordHolder {
   readonly results: ResultsContext
   settleWithResults(held: HandedOutRecord, results: JobResults): void
   settle(held: HandedOutRecord, outcome: HandledAs, details?: SettleDetails): void
+  /** Lets the key of a timed-out handler continue. */
+  handlerEnded(held: HandedOutRecord): void
   report(held: HandedOutRecord, report: Report): void
   /** Told of the errors that are passed to `fail`. Absent for a worker, which reports its failures itself. */
   readonly failureLog?: FailureLog | undefined
@@ -235,6 +238,8 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     const holder = this.#holder
     const isRefused = held.isOverdue && (outcome === 'done' || outcome === 'parked')
     if (isRefused) return new Confirmation(() => held.refused())
+    // A settlement is a handler's last step. One by `onFailure` or by a listener of the signal says nothing about it.
+    if (held.isOverdue && currentRun()?.overdue === this) holder.handlerEnded(held)
     if (this.#confirmation === undefined) {
       this.#confirmation = new Confirmation(() => holder.confirmed(held))
       holder.settle(held, outcome, details)

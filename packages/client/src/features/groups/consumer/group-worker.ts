@@ -31,8 +31,9 @@ export interface RunOptions<T = unknown, K = unknown> {
    */
   readonly stopGraceMs?: number | undefined
   /**
-   * Timeout of each handler. When it expires, the record fails and `signal` fires with a `TimeoutError`. Up to
-   * `concurrency` timed-out handlers may keep running without blocking new ones. Default: no limit.
+   * Timeout of each handler. When it expires, the attempt fails and `signal` fires with a `TimeoutError`. The record's
+   * key waits until the handler has returned, for 45 s at most. Up to `concurrency` timed-out handlers may keep running
+   * without blocking other keys. Default: no limit.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -57,6 +58,9 @@ export interface WorkerLimits {
   readonly failed: (error: Error) => void
   readonly worker: object
 }
+
+/** How long an abandoned worker waits for the leaders to confirm the records that it returns. */
+const ABANDON_MS = 1_000
 
 /** A running worker of a consumer group, returned by `consume().run()`. */
 export class GroupWorker implements AsyncDisposable {
@@ -130,10 +134,13 @@ export class GroupWorker implements AsyncDisposable {
     return this.#stopping
   }
 
-  /** Leaves the consumer group immediately. Records whose settlement is unconfirmed may be redelivered. */
+  /**
+   * Stops without waiting for handlers, and fires their signals. Their records are redelivered, but a key waits until its
+   * handler has returned, for 45 s at most. Records whose settlement is unconfirmed may be redelivered too.
+   */
   async abandon(): Promise<void> {
     this.#forget()
-    await this.#member.close()
+    await this.#member.leave(ABANDON_MS)
   }
 
   /** Calls `stop` at the end of an `await using` scope. */

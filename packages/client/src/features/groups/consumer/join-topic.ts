@@ -65,7 +65,11 @@ export interface ConsumedTopic<T, K> {
 export interface MemberLimits<T, K>
   extends Pick<GroupMemberOptions, 'concurrency' | 'slots' | 'timeoutMs' | 'fetchesAhead'> {
   /** @param ended must be called when a timed-out handler finally ends */
-  readonly deliver: (delivery: GroupDelivery<T, K>, held: HandedOutRecord, ended: () => void) => void
+  readonly deliver: (
+    delivery: GroupDelivery<T, K>,
+    held: HandedOutRecord,
+    ended: (held: HandedOutRecord) => void,
+  ) => void
   readonly failureLog?: FailureLog | undefined
   readonly joined?: () => void
   readonly failed: (error: Error) => void
@@ -115,7 +119,6 @@ export function joinTopic<T, K>(
   return ({ deliver, joined, failureLog, ...limits }) => {
     let hasJoined = false
     const sources: Source<T, K>[] = []
-    const ended = (): void => member.ended()
     const fail = (error: Error): void => {
       void member.leave(closeTimeoutMs)
       limits.failed(error)
@@ -133,6 +136,11 @@ export function joinTopic<T, K>(
         partition.settleWithResults(held, records)
         member.settled(held)
       },
+      handlerEnded: held => partition.handlerEnded(held),
+      ended(held) {
+        partition.handlerEnded(held)
+        member.ended()
+      },
       report: (held, report) => partition.report(held, report),
       confirmed: held => partition.confirmed(held),
     })
@@ -142,7 +150,7 @@ export function joinTopic<T, K>(
       const source = sources[partition.partition]!
       const { columns, baseOffset, timestamp } = held.takeRun()
       const record = new ReceivedRecord(source.origin, columns, held.offset - baseOffset, held.offset, timestamp)
-      deliver(new GroupDelivery(record, held, source), held, ended)
+      deliver(new GroupDelivery(record, held, source), held, source.ended)
     }
     const member: GroupMember = new GroupMember(reader, {
       topic: topic.name,
@@ -166,6 +174,8 @@ interface Source<T, K> extends RecordHolder {
   readonly origin: RecordOrigin<T, K>
   /** The topic's timelines with which this partition's position tokens are built. */
   readonly timelines: readonly TopicTimeline[]
+  /** Called when a timed-out handler finally ends. */
+  readonly ended: (held: HandedOutRecord) => void
 }
 
 function originOf<T, K>(

@@ -39,9 +39,6 @@ export function joinTopics<T, K>(
     )
     return {
       leave,
-      async close() {
-        await Promise.all(members.map(member => member.close()))
-      },
       async stop(times) {
         const stopped = await Promise.allSettled(members.map(member => member.stop(times)))
         for (const result of stopped) if (result.status === 'rejected') throw result.reason

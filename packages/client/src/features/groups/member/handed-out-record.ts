@@ -18,6 +18,8 @@ export class HandedOutRecord extends HeldRecord {
   #run: StoredRun | undefined
   /** Whether a failure would park the record. Undefined if the leader is too old to say. */
   isLastAttempt: boolean | undefined = undefined
+  /** Whether the record may count towards its group's `keyConcurrency`. */
+  isKeyLimited = false
   /** Whether the leader has parked the record. */
   isParked = false
   /** Settles the record when its handler times out. */
@@ -55,6 +57,11 @@ export class HandedOutRecord extends HeldRecord {
   hasKey(key: Uint8Array): boolean {
     const own = this.#run?.columns.key(this.offset - this.#run.baseOffset)
     return own?.length === key.length && own.every((byte, at) => byte === key[at])
+  }
+
+  /** Whether other records of its key or partition wait for as long as the member holds this one. */
+  get holdsKey(): boolean {
+    return this.lock !== 0 || this.isKeyLimited
   }
 
   /** Fires when the handler should stop. */

@@ -201,6 +201,11 @@ export class NodeLink {
     this.#sendSoon()
   }
 
+  /** Lets the process end although this stream is open. */
+  unref(): void {
+    this.#lease.unref()
+  }
+
   /** Reports how many of the member's handlers are running past their timeout. */
   overdue(handlers: number): void {
     this.#next.overdueHandlers = handlers
