@@ -30,7 +30,7 @@ test('results, appendAll, partOf, flows and rules of schedules are refused at le
     get: () => client.flows.get(flow),
     cancel: () => client.flows.cancel(flow),
     finish: () => client.flows.finish(flow),
-    times: () => reports.schedule({ value: 'a', everyMs: 60_000, times: 1 }),
+    times: () => reports.schedule({ id: 'a', value: 'a', everyMs: 60_000, times: 1 }),
     cancelAll: () => reports.schedules.cancelAll({ prefix: 'a' }),
   }
   const refused = { code: 'UNSUPPORTED', outcome: 'not_stored', message: expect.stringMatching(REFUSAL) }
@@ -40,7 +40,7 @@ test('results, appendAll, partOf, flows and rules of schedules are refused at le
     records: { records: [{ topic: 'rows', value: 'a' }, result] },
     'topics/rows/records?partOf=reports/import-7': 'a',
     'topics/reports/records?id=import-7&after=rows/import:1': 'a',
-    'topics/reports/records?everyMs=1h&times=1': 'a',
+    'topics/reports/records?id=a&everyMs=1h&times=1': 'a',
     'topics/reports/flows/import-7/cancel': undefined,
     'topics/rows/groups/import/settle': { ack: [{ receipt, append: [result] }] },
   }

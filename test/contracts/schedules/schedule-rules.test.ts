@@ -70,13 +70,12 @@ describe('times', () => {
     expect(await total({ times: 2, everyMs: 2 * HOUR_MS })).toBe(6)
   })
 
-  test('is forgotten at its end without an id, and otherwise when `until` is over', async () => {
-    await jobs.schedule({ value: 'unnamed', everyMs: HOUR_MS, times: 1 })
+  test('is forgotten when `until` is over', async () => {
     await jobs.schedule({ id: 'named', value: 'named', cron: '0 * * * *', times: 1, until: Date.now() + 5 * HOUR_MS })
     await broker.advanceTime(4 * HOUR_MS)
     expect(await listed()).toMatchObject([{ id: 'named' }])
     await broker.advanceTime(2 * HOUR_MS)
-    expect([await listed(), (await came()).toSorted()]).toEqual([[], ['named', 'unnamed']])
+    expect([await listed(), await came()]).toEqual([[], ['named']])
   })
 
   test('survives a restart of the broker', async () => {
@@ -100,7 +99,9 @@ describe('until', () => {
     expect(await listed()).toMatchObject([{ due, until: due + HOUR_MS }])
     await broker.advanceTime(5 * HOUR_MS)
     expect((await jobs.schedule(input)).due).toBe(Number.POSITIVE_INFINITY)
-    expect((await jobs.schedule({ value: 'cron', cron: '* * * * *', until: 5 })).due).toBe(Number.POSITIVE_INFINITY)
+    expect((await jobs.schedule({ id: 'cron', value: 'cron', cron: '* * * * *', until: 5 })).due).toBe(
+      Number.POSITIVE_INFINITY,
+    )
     await broker.advanceTime(5 * HOUR_MS)
     expect([await listed(), await came()]).toEqual([[], ['report', 'report']])
   })
@@ -211,9 +212,9 @@ test('HTTP takes the rules, lists them, and cancels by a prefix', async () => {
   for (const query of [
     'times=2',
     'delayMs=5&times=2',
-    'everyMs=1h&atLatest=1h',
-    'everyMs=1h&times=0',
-    'everyMs=1h&overlap=',
+    'id=b&everyMs=1h&atLatest=1h',
+    'id=b&everyMs=1h&times=0',
+    'id=b&everyMs=1h&overlap=',
   ])
     expect(JSON.stringify(await http('POST', `records?${query}`, 'x')), query).toContain('INVALID_')
   expect(await http('DELETE', 'schedules?prefix=a')).toEqual({ cancelled: 2 })
@@ -227,8 +228,19 @@ test.each([
   [{ everyMs: HOUR_MS, until: new Date('soon') }, 'until: NaN'],
   [{ everyMs: HOUR_MS, overlap: 'reports' as never }, "as in { group: 'reports' }"],
 ])('schedule refuses %j and says why', async (input, why) => {
-  await expect(jobs.schedule({ value: 'x', ...input })).rejects.toMatchObject({
+  await expect(jobs.schedule({ id: 'x', value: 'x', ...input })).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     message: expect.stringContaining(why),
   })
+})
+
+test('a recurring record without an id is refused, so that no start adds a schedule', async () => {
+  const refusal = { code: 'INVALID_ARGUMENT', message: expect.stringContaining('needs a fixed id') }
+  // @ts-expect-error: the id is missing
+  await expect(jobs.schedule({ key: 'ann', value: 'x', cron: '0 9 * * *' })).rejects.toMatchObject(refusal)
+  // @ts-expect-error: the id is undefined
+  await expect(jobs.schedule({ id: undefined, value: 'x', everyMs: HOUR_MS, times: 2 })).rejects.toMatchObject(refusal)
+  for (const query of ['cron=@daily', 'everyMs=1h&key=ann', 'everyMs=1h&times=2'])
+    expect(JSON.stringify(await http('POST', `records?${query}`, 'x')), query).toContain('needs a fixed id')
+  expect(await listed()).toEqual([])
 })

@@ -44,7 +44,9 @@ describe('schedule', () => {
     await client.topics.create('crons', { partitions: 1 })
     const crons = client.topic('crons', { value: text })
     const cronOf = (i: number): string => `${i % 60} ${Math.floor(i / 60)} 1 1 *`
-    await Promise.all(Array.from({ length: 150 }, (_, i) => crons.schedule({ value: 'a', cron: cronOf(i) })))
+    await Promise.all(
+      Array.from({ length: 150 }, (_, i) => crons.schedule({ id: `${i}`, value: 'a', cron: cronOf(i) })),
+    )
   })
 
   test.each([
@@ -57,7 +59,7 @@ describe('schedule', () => {
     ['@weekly', /^Sun.*T00:00:00/],
   ])('takes the expression %s', async (cron, expected) => {
     await client.topics.ensure('forms', { partitions: 1 })
-    const due = new Date((await client.topic('forms', { value: text }).schedule({ value: 'x', cron })).due)
+    const due = new Date((await client.topic('forms', { value: text }).schedule({ id: cron, value: 'x', cron })).due)
     expect(due.toUTCString() + due.toISOString()).toMatch(expected)
   })
 
@@ -159,7 +161,7 @@ describe('schedule', () => {
   ])('refuses %j and says why', async (input, why) => {
     const refusal = await client
       .topic('jobs', { value: text })
-      .schedule(input)
+      .schedule({ id: 'x', ...input })
       .catch(error => error)
     expect(refusal).toBeInstanceOf(MillraceError)
     expect(refusal).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not_stored' })

@@ -1,6 +1,7 @@
 /** `millrace append`: records from a file or stdin, one per line, into a topic. */
 import type { AfterCondition } from '@millrace/broker/text'
-import type { FlowName, OnParked } from '@millrace/client'
+import type { FlowName, OnParked, ScheduleInput } from '@millrace/client'
+import { RECURRING_NEEDS_ID } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, encodingOption } from '../options/common-options.ts'
@@ -106,6 +107,8 @@ async function append(
 ): Promise<AppendResult> {
   const when = whenOf(flags)
   const { id, expect: expected, partOf, after, onParked } = flags
+  if (id === undefined && (flags.cron ?? flags.every) !== undefined)
+    throw new CliError(`--id: ${RECURRING_NEEDS_ID}, such as --id daily-report`, EXIT.usage)
   if (onParked !== undefined && after === undefined) throw new CliError('--on-parked needs --after', EXIT.usage)
   if (after !== undefined && id === undefined)
     throw new CliError('--after needs --id, by which the jobs name their flow', EXIT.usage)
@@ -130,7 +133,8 @@ async function append(
   const first = { timeMs: Number.POSITIVE_INFINITY }
   const store = (batch: readonly InputRecord[]): Promise<BatchResult> => {
     if (when === undefined) return appendBatch(batch, () => topic.appendMany(batch))
-    return scheduleBatch(batch, record => topic.schedule({ ...record, ...when }), first)
+    // The cast is safe: a recurring record has the id of `--id`.
+    return scheduleBatch(batch, record => topic.schedule({ ...record, ...when } as ScheduleInput<Uint8Array>), first)
   }
   let last: InputRecord | undefined
   const parse: ParseRecord = (value, number) => {

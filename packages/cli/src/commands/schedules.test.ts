@@ -40,7 +40,7 @@ test('schedules records with rules, lists them, and cancels them by a prefix', a
   await broker.advanceTime(2 * 3_600_000)
   await run('append mails --id a/tips --every 1h --times 3 --until 2999-01-01 --overlap sender')
   await run('append mails --id index --delay 1h --at-latest 2h')
-  expect((await run('append mails --every 1h --until 2001-01-01')).output).toContain('the schedule has ended')
+  expect((await run('append mails --id over --every 1h --until 2001-01-01')).output).toContain('the schedule has ended')
   const { output } = await run('schedules list mails')
   expect(output).toContain('until 2999-01-01T00:00:00.000Z, 3 of 3 times left, waits for sender')
   expect(output).toMatch(/at the latest \S+ +index.*\nended +a\/once/)
@@ -49,6 +49,8 @@ test('schedules records with rules, lists them, and cancels them by a prefix', a
 })
 
 test.each([
+  ['append mails --every 1h', '--id: a recurring record needs a fixed id'],
+  ['append mails --cron @daily', '--id: a recurring record needs a fixed id'],
   ['append mails --times 2', 'need --cron or --every'],
   ['append mails --every 1h --times 0', '--times: "0" is no whole number'],
   ['append mails --every 1h --at-latest 1m', '--at-latest needs --delay or --at'],

@@ -1,6 +1,6 @@
 /** Options of `millrace append` that schedule records. */
 import { parseTime } from '@millrace/broker/text'
-import type { ScheduleInput } from '@millrace/client'
+import type { ScheduleFields } from '@millrace/client'
 import { isInRange, rangeText } from '@millrace/record'
 import { type Command, Option } from 'commander'
 import { CliError } from '../terminal/cli-error.ts'
@@ -20,7 +20,7 @@ export interface ScheduleFlags {
 }
 
 export type When = Pick<
-  ScheduleInput<unknown>,
+  ScheduleFields<unknown>,
   'delayMs' | 'at' | 'cron' | 'timeZone' | 'everyMs' | 'until' | 'times' | 'overlap' | 'atLatest'
 >
 
@@ -30,11 +30,15 @@ export function addScheduleOptions(command: Command): Command {
     new Option('--at <TIME>', 'release the records at this time, such as 2026-11-21T08:00:00Z').argParser(
       timeParser('--at'),
     ),
-    new Option('--cron <EXPRESSION>', "release the records on a recurring schedule, such as '0 9 * * MON-FRI'"),
-    new Option('--time-zone <ZONE>', 'time zone of --cron, such as Europe/Berlin (default: UTC)'),
-    new Option('--every <DURATION>', 'release the records repeatedly at this interval, such as 30s').argParser(
-      parseDuration,
+    new Option(
+      '--cron <EXPRESSION>',
+      "with --id: release the record on a recurring schedule, such as '0 9 * * MON-FRI'",
     ),
+    new Option('--time-zone <ZONE>', 'time zone of --cron, such as Europe/Berlin (default: UTC)'),
+    new Option(
+      '--every <DURATION>',
+      'with --id: release the record repeatedly at this interval, such as 30s',
+    ).argParser(parseDuration),
     new Option('--until <TIME>', 'with --cron or --every: the last possible release time').argParser(
       timeParser('--until'),
     ),

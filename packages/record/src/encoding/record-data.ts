@@ -68,6 +68,9 @@ export interface RecordInput {
 /** The default deduplication window for record ids. */
 export const ID_WINDOW_MS = 300_000
 
+/** Why a schedule with `cron` or `everyMs` is refused without an id. */
+export const RECURRING_NEEDS_ID = 'a recurring record needs a fixed id, or each call would add another schedule'
+
 /** @throws INVALID_ARGUMENT if the id is not a non-empty string, RECORD_TOO_LARGE if it is too long */
 export function checkRecordId(id: string): void {
   if (typeof id !== 'string' || id === '')

@@ -1,14 +1,32 @@
 /** The input of `topic.schedule()` and its validation. */
-import { checkNumber, checkOptions, checkRecordId, MillraceError } from '@millrace/record'
+import { checkNumber, checkOptions, checkRecordId, MillraceError, RECURRING_NEEDS_ID } from '@millrace/record'
 import { type AppendInput, chosen, passedMembers } from '../../producer/append-input.ts'
 import type { RecordSchedule } from '../../producer/route.ts'
 import { rulesOf, type ScheduleRules } from './schedule-rules.ts'
 
-/** A record to schedule. Set exactly one of `delayMs`, `at`, `cron` and `everyMs`. */
-export interface ScheduleInput<T, K = string>
+/** A record to schedule. Set exactly one of `delayMs`, `at`, `cron` and `everyMs`. The last two need an `id`. */
+export type ScheduleInput<T, K = string> = ScheduleFields<T, K> &
+  (
+    | {
+        /** With an id, the record may recur. */
+        readonly id: string
+      }
+    | {
+        /** Not without an id. */
+        readonly cron?: undefined
+        /** Not without an id. */
+        readonly everyMs?: undefined
+      }
+  )
+
+/** The fields of a {@link ScheduleInput}. */
+export interface ScheduleFields<T, K = string>
   extends Pick<AppendInput<T, K>, 'key' | 'value' | 'headers' | 'contentType' | 'signal'>,
     ScheduleRules {
-  /** Identifies the schedule, and replaces any scheduled record with the same id and key. Default: a random UUID. */
+  /**
+   * Identifies the schedule, and replaces any scheduled record with the same id and key. Required with `cron` and
+   * `everyMs`, where it must be the same at every start of the program. Otherwise the default is a random UUID.
+   */
   readonly id?: string | undefined
   /** Releases the record this many milliseconds after it is stored. */
   readonly delayMs?: number | undefined
@@ -76,6 +94,8 @@ function timeOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {
   }
   if (timeZone !== undefined && cron === undefined)
     throw new MillraceError('INVALID_ARGUMENT', 'timeZone: requires cron')
+  if (chosenId === undefined && (cron ?? everyMs) !== undefined)
+    throw new MillraceError('INVALID_ARGUMENT', `id: ${RECURRING_NEEDS_ID}, such as id: 'daily-report'`)
   checkRecordId(id)
   if (delayMs !== undefined)
     return { id, delayMs: BigInt(Math.round(checkNumber('scheduleDelayMs', delayMs, 'delayMs'))) }

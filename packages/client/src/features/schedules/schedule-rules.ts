@@ -1,6 +1,5 @@
 /** Options that end a recurring schedule, skip occurrences, or limit how long a record can be postponed. */
 import { checkNumber, checkOptions, MillraceError, validateGroupName } from '@millrace/record'
-import { chosen } from '../../producer/append-input.ts'
 import type { RecordSchedule } from '../../producer/route.ts'
 
 export interface ScheduleRules {
@@ -28,14 +27,13 @@ export interface ScheduleRules {
   readonly atLatest?: number | undefined
 }
 
-type RulesInput = ScheduleRules & Readonly<Partial<Record<'id' | 'cron' | 'everyMs' | 'delayMs' | 'at', unknown>>>
+type RulesInput = ScheduleRules & Readonly<Partial<Record<'cron' | 'everyMs' | 'delayMs' | 'at', unknown>>>
 
 /**
  * Validates the schedule options locally, because an earlier leader rejects the whole batch for one invalid record.
  * @throws INVALID_ARGUMENT, INVALID_NAME
  */
 export function rulesOf(input: RulesInput): RecordSchedule['rules'] {
-  const id = chosen(input, 'id')
   const { cron, everyMs, delayMs, at, until, times, overlap, atLatest } = input
   const hasRecurringRules = until !== undefined || times !== undefined || overlap !== undefined
   if (hasRecurringRules && (cron ?? everyMs) === undefined)
@@ -46,7 +44,6 @@ export function rulesOf(input: RulesInput): RecordSchedule['rules'] {
   }
   if (!hasRecurringRules) return undefined
   return {
-    isUnnamed: id === undefined,
     ...(until !== undefined && {
       untilMs: BigInt(checkNumber('until', until instanceof Date ? until.getTime() : until)),
     }),

@@ -2,14 +2,22 @@
 import { randomUUID } from 'node:crypto'
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { type ScheduleRules, ScheduleRulesSchema, type ScheduleSchema } from '@millrace/proto'
-import { checkNumber, ID_WINDOW_MS, LIMITS, MillraceError, type RecordInput, validateGroupName } from '@millrace/record'
+import {
+  checkNumber,
+  ID_WINDOW_MS,
+  LIMITS,
+  MillraceError,
+  RECURRING_NEEDS_ID,
+  type RecordInput,
+  validateGroupName,
+} from '@millrace/record'
 import { checkCronLength } from '@millrace/topics'
 import { mapped, type Steps } from '../../../base/slicing/run-sliced.ts'
 import { parseTime } from '../../../base/text/time.ts'
 import type { PlainSchedule } from '../../../features/schedules/plain-schedule.ts'
 import { numberParameter, type Query, withPlus } from '../query.ts'
 
-/** Limit on the key and cron bytes that are repeated across all records of one request: four maximum batches. */
+/** Limit on the key bytes that are repeated across all records of one request: four maximum batches. */
 const REPEATED_BYTES_MAX = 4 * LIMITS.recordSetBytesMax
 
 const WHEN = ['delayMs', 'at', 'cron', 'everyMs'] as const
@@ -44,10 +52,12 @@ export function* scheduled(query: Query, records: readonly RecordInput[]): Steps
   if (id !== undefined) checkSingle(records)
   const [cron, timeZone] = [query.cron ?? '', query.timeZone ?? '']
   checkCronLength({ cron, timeZone })
-  // Key, cron expression and time zone are stored with every record, so bound their total size.
-  const bytes = records.reduce((sum, { key }) => sum + (key?.length ?? 0) + cron.length + timeZone.length, 0)
+  const isRecurring = name === 'cron' || name === 'everyMs'
+  if (isRecurring && id === undefined) throw invalid(`parameter id: ${RECURRING_NEEDS_ID}, such as id=daily-report`)
+  // The key and the time zone are stored with every record, so bound their total size.
+  const bytes = records.reduce((sum, { key }) => sum + (key?.length ?? 0) + timeZone.length, 0)
   if (bytes > REPEATED_BYTES_MAX)
-    throw invalid(`parameters key and cron: ${bytes} bytes for all lines are above the limit of ${REPEATED_BYTES_MAX}`)
+    throw invalid(`parameter key: ${bytes} bytes for all lines are above the limit of ${REPEATED_BYTES_MAX}`)
   const hasRules = RULES.some(rule => query[rule] !== undefined)
   const when = { ...whenOf(query, name), timeZone, ...(hasRules && { rules: rulesOf(query) }) }
   return yield* mapped(records, record => ({ record, schedule: { id: id ?? randomUUID(), ...when } }))
@@ -85,12 +95,11 @@ function whenOf(query: Query, name: (typeof WHEN)[number]): MessageInitShape<typ
  * kind of schedule.
  */
 function rulesOf(query: Query): ScheduleRules {
-  const { id, until, overlap } = query
+  const { until, overlap } = query
   const times = numberParameter(query, 'times')
   const atLatest = numberParameter(query, 'atLatest', 'duration')
   if (overlap !== undefined) validateGroupName(overlap)
   return create(ScheduleRulesSchema, {
-    isUnnamed: id === undefined,
     overlapGroup: overlap ?? '',
     ...(until !== undefined && { untilMs: BigInt(timeOf('until', until)) }),
     ...(times !== undefined && { times: checkNumber('times', times, 'parameter times') }),

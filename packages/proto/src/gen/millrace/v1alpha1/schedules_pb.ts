@@ -77,6 +77,7 @@ export const ScheduledRecordsSchema: GenMessage<ScheduledRecords> = /*@__PURE__*
 export type Schedule = Message<"millrace.v1alpha1.Schedule"> & {
   /**
    * Identifies the scheduled record together with its key. Scheduling the same pair replaces the record.
+   * Required. A recurring record needs an id that is the same at every start of the program.
    *
    * @generated from field: string id = 1;
    */
@@ -172,6 +173,7 @@ export type ScheduleRules = Message<"millrace.v1alpha1.ScheduleRules"> & {
 
   /**
    * The id was generated and will not be scheduled again, so the record is forgotten once `times` is used up.
+   * Only stored records have it: a leader refuses a new recurring record with a generated id.
    *
    * @generated from field: bool is_unnamed = 5;
    */

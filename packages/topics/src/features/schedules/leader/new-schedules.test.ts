@@ -26,3 +26,12 @@ test('a refusal names the records that have the same fault as the first, as far 
   const first = Array.from({ length: 400 }, (_, i) => i).join()
   expect(() => stepsOf(Array.from({ length: 2_000 }, () => ({ atMs: 10n ** 15n })))).toThrow(naming(first))
 })
+
+test.for([
+  [{ id: '', rules: { times: 2 } }, /\bid\b/],
+  [{ id: 'generated', rules: { times: 2, isUnnamed: true } }, /needs a fixed id/],
+] as const)('a recurring record is refused with %j', ([fields, why]) => {
+  const recordSet = encodeRecordSet([{ value: 'a', createTime: 1 }]).bytes
+  const value = { recordSet, schedules: [{ everyMs: 1_000n, ...fields }] }
+  expect(() => [...newSchedules(encodePartitionCommand({ case: 'scheduleWithRules', value }), 0)]).toThrow(why)
+})
