@@ -1,6 +1,6 @@
 /** Schedules in which a backup is made beside a node or a partition that is in trouble. */
 import assert from 'node:assert/strict'
-import { statSync } from 'node:fs'
+import { rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { text } from '@millrace/client'
@@ -13,6 +13,10 @@ import { Shop, WAIT_MS } from './shop.ts'
 const PARTITIONS = 24
 /** One wait for a replica that is behind takes 3 s. */
 const ONE_CATCH_UP_MS = 5_000
+
+const DAY_MS = 86_400_000
+/** Retention closes a segment and removes it within this time. */
+const RETAINED_MS = 70_000
 
 interface Manifest {
   readonly cutAt: string
@@ -38,6 +42,41 @@ export const BACKUPS: Readonly<Record<string, (world: SimulatedWorld) => Promise
     await backUp(shop)
     const tookMs = Date.now() - startedMs
     assert.ok(tookMs < ONE_CATCH_UP_MS, `the backup took ${tookMs} ms`)
+  },
+
+  async 'the time in a backup does not count towards retention'(world) {
+    const [original, ...nodes] = await Shop.open()
+    await original.millrace('topics', 'alter', 'orders', '--retention', '10d')
+    using folder = temporaryFolder('backup')
+    const backup = join(folder.path, 'backup')
+    await original.millrace('backup', 'create', '--out', backup)
+    await original.cluster.processes.crash()
+    world.suspendedMs += 30 * DAY_MS
+    let flags: string[] = []
+    for (const { layout } of nodes) {
+      rmSync(layout.dataDir, { recursive: true })
+      const restored = await original.millrace(
+        'backup',
+        'restore',
+        backup,
+        '--config',
+        layout.configFile,
+        '--json',
+        ...flags,
+      )
+      flags = ['--cluster-id', JSON.parse(restored).clusterId]
+    }
+    await original.cluster.processes.start()
+    const shop = new Shop(original.cluster)
+    for (const [days, expected] of [
+      [0, ['first']],
+      [9, ['first']],
+      [2, []],
+    ] as const) {
+      world.suspendedMs += days * DAY_MS
+      await sleep(RETAINED_MS)
+      await shop.assertValues(expected)
+    }
   },
 
   async 'a backup has the records that were acknowledged between its copy and its cut'() {

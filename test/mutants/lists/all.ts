@@ -31,6 +31,7 @@ import { REPEATS } from './repeats.ts'
 import { REPLICATION } from './replication.ts'
 import { RESULT_SIZES } from './result-sizes.ts'
 import { RESULTS } from './results.ts'
+import { RETENTION } from './retention.ts'
 import { RUNNING_HANDLERS } from './running-handlers.ts'
 import { SCHEDULES } from './schedules.ts'
 import { SETTINGS } from './settings.ts'
@@ -59,6 +60,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REPEATS,
   ...KEYS,
   ...COMPACTION,
+  ...RETENTION,
   ...SETTINGS,
   ...STREAMS,
   ...RESULTS,

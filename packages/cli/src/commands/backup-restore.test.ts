@@ -113,25 +113,13 @@ test('a restore onto one node is healthy, and a node that is added catches up', 
     .toMatchObject({ exitCode: 1, stdout: expect.stringContaining('orders/0 has 2 of 3 replicas') })
 })
 
-test('names the topics that have expired in the backup, and its advice keeps them', { timeout: 60_000 }, async () => {
-  const brief = { partitions: 1, retentionMs: 1_000 }
-  const topics = {
-    kept: brief,
-    lost: brief,
-    empty: brief,
-    young: { partitions: 1 },
-    compact: { ...brief, cleanupPolicy: 'compact' },
-    consumed: { partitions: 1, retention: 'consumed' },
-    chats: { partitions: 1, keys: true },
-    lasting: { partitions: 1, keys: true },
-  } as const
-  const slow = { 'retention.intervalMs': '1h' }
+test('names the topics whose streams have expired in the backup, and its advice reads them', {
+  timeout: 60_000,
+}, async () => {
+  const topics = { chats: { partitions: 1, keys: true }, lasting: { partitions: 1, keys: true } } as const
   {
-    await using broker = await startBroker({ topics, dataDir: join(folder, 'original'), settings: slow })
+    await using broker = await startBroker({ topics, dataDir: join(folder, 'original') })
     await using client = connect(broker.url)
-    for (const name of ['kept', 'lost', 'young', 'compact', 'consumed'])
-      await client.topic(name, { value: text }).append({ value: 'paid' })
-    await run('groups', 'create', 'consumed', 'work', '--url', broker.url)
     await client.topic('lasting', { value: text }).stream('chat').create({ ttlMs: 3_600_000 })
     const chat = client.topic('chats', { value: text }).stream('chat')
     await Promise.all([chat.create({ ttlMs: 1_000 }), chat.append('Hello')])
@@ -140,21 +128,8 @@ test('names the topics that have expired in the backup, and its advice keeps the
   await sleep(1_100)
   const [node] = await clusterSettings(1)
   const { stdout, stderr } = await restore(node!, '--json')
-  expect(JSON.parse(stdout)).toMatchObject({
-    expiredTopics: ['kept', 'lost'].map(topic => ({ topic, retentionMs: 1_000 })),
-    topicsWithExpiredStreams: ['chats'],
-  })
-  expect(stderr).toMatch(/topic kept has records from .*older than its retention/)
-  expect(stderr).toMatch(/--set retention.intervalMs=1h.*topics alter TOPIC --retention 0/)
+  expect(JSON.parse(stdout)).toMatchObject({ topicsWithExpiredStreams: ['chats'] })
   expect(stderr).toContain('millrace tail chats --key STREAM --from earliest')
-
-  const url = await start({ ...node, ...slow })
-  const tail = async (...args: string[]) => (await run('tail', ...args, '--from', 'earliest', '--url', url)).stdout
-  expect(await tail('lost')).toBe('paid\n')
-  await run('topics', 'alter', 'kept', '--retention', '0', '--url', url)
-  await stopAll()
-  await start({ ...node, 'retention.intervalMs': '1s' })
-  await expect.poll(() => tail('lost'), PATIENCE).toBe('')
-  for (const name of ['kept', 'young', 'compact', 'consumed']) expect(await tail(name)).toBe('paid\n')
-  expect(await tail('chats', '--key', 'chat')).toBe('Hello\n')
+  const url = await start(node!)
+  expect((await run('tail', 'chats', '--key', 'chat', '--from', 'earliest', '--url', url)).stdout).toBe('Hello\n')
 })

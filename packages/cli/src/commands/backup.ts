@@ -184,7 +184,6 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
           ...timesOf(manifest),
           mismatches,
           lostForks,
-          expiredTopics: restored.expiredTopics,
           topicsWithExpiredStreams: restored.topicsWithExpiredStreams,
         }),
       )

@@ -128,6 +128,7 @@ export class NodeFeatures implements ReplicaFactory<HostedPartition> {
         // A default limit removes nothing here, even before the feature level has lifted it in the catalogue.
         return config && withoutDefaultRetention(config, level.current)
       },
+      restoresOf: replica => timelinesOf(this.#topicOf(replica)!, replica.partition),
       consumedBefore: replica => replica.groups.doneBefore(topicId(replica)),
       copiesIn: replica => logCopiesOf(replica, replica.groups.doneBefore(topicId(replica))),
       beforeRemoval: (replica, offset) => replica.groups.beginBefore(topicId(replica), offset),

@@ -3,10 +3,14 @@
  * older than it is. Combines the time that was observed to pass ({@link ObservedTime}) with the arrival times of
  * records whose timestamps lie in the future ({@link ArrivalMarks}).
  *
- * Both are saved beside the log and survive a restart. When they are lost, records are kept for longer.
+ * The time in a backup does not count. A node cannot know how long that was, so it counts no time between the last
+ * segment before a restore and the first one after it, except for the time since it has learnt of the restore.
+ *
+ * These notes are saved beside the log and survive a restart. When they are lost, records are kept for longer.
  */
 import type { SegmentExtent } from '@millrace/log-store'
 import type { NodeEvent } from '@millrace/raft-node'
+import type { TimelineStart } from '@millrace/record'
 import { type ArrivalMark, ArrivalMarks } from './arrival-marks.ts'
 import { isNear, type NodeClocks } from './cluster-time.ts'
 import { type Gap, ObservedTime } from './observed-time.ts'
@@ -22,6 +26,13 @@ interface Notes {
   readonly wallMs: number
   readonly gaps: readonly Gap[]
   readonly arrivals: Readonly<Record<string, readonly ArrivalMark[]>>
+  readonly restore?: NoticedRestore | undefined
+}
+
+/** The newest restore or recovery of the cluster, and when this node has first seen it. */
+interface NoticedRestore {
+  readonly timeline: number
+  readonly atMs: number
 }
 
 /**
@@ -37,6 +48,7 @@ export class RecordAges {
   /** Arrival times of records with future timestamps, by Raft group. */
   readonly #arrivals = new Map<number, ArrivalMarks>()
   #time: ObservedTime | undefined
+  #restore: NoticedRestore | undefined
   #wallMs = 0
   #savedMs = 0
   #isDirty = false
@@ -81,17 +93,40 @@ export class RecordAges {
     if (noted.note(highWatermark, this.#wallMs)) this.#isDirty = true
   }
 
-  /** The same segments, with `newestTimestamp` replaced so that it gives the known age of the newest record. */
-  datedByAge(group: number, segments: readonly SegmentExtent[]): readonly SegmentExtent[] {
-    // Records arrive in log order, so a record is at least as old as every later one.
+  /** @param restores the restores and recoveries of a partition, the oldest first */
+  noteRestores(restores: readonly TimelineStart[]): void {
+    const timeline = restores.at(-1)?.id
+    if (timeline === undefined || timeline === this.#restore?.timeline) return
+    this.#restore = { timeline, atMs: this.#wallMs }
+    this.#isDirty = true
+  }
+
+  /**
+   * The same segments, with `newestTimestamp` replaced so that it gives the known age of the newest record.
+   *
+   * @param restores as in {@link noteRestores}
+   */
+  datedByAge(
+    group: number,
+    segments: readonly SegmentExtent[],
+    restores: readonly TimelineStart[],
+  ): readonly SegmentExtent[] {
+    const restore = this.#restore?.timeline === restores.at(-1)?.id ? this.#restore : undefined
+    const sinceRestoreMs = restore === undefined ? 0 : this.#ageOf(restore.atMs)
+    const dated: SegmentExtent[] = []
+    let elapsedMs = 0
     let ageMs = 0
-    return segments
-      .toReversed()
-      .map(segment => {
-        ageMs = Math.max(ageMs, this.#ageOfNewest(group, segment))
-        return { ...segment, newestTimestamp: this.#wallMs - ageMs }
-      })
-      .reverse()
+    for (let at = segments.length - 1; at >= 0; at--) {
+      const segment = segments[at]!
+      const laterElapsedMs = elapsedMs
+      // Records arrive in log order, so a record is at least as old as every later one.
+      elapsedMs = Math.max(elapsedMs, this.#ageOfNewest(group, segment))
+      const precedesRestore = restores.some(({ offset }) => mayBeLastBefore(offset, segments, at))
+      if (precedesRestore) ageMs = Math.max(ageMs, Math.min(elapsedMs, sinceRestoreMs))
+      else ageMs += elapsedMs - laterElapsedMs
+      dated.push({ ...segment, newestTimestamp: this.#wallMs - ageMs })
+    }
+    return dated.reverse()
   }
 
   /** An offset below which every record arrived before `timeMs`, whatever its timestamp is. */
@@ -134,6 +169,7 @@ export class RecordAges {
     for (const [group, marks] of Object.entries(notes?.arrivals ?? {})) {
       this.#arrivals.set(Number(group), new ArrivalMarks(marks))
     }
+    this.#restore = notes?.restore
     return new ObservedTime(this.#startedMs.wallMs, this.#startedMs.uptimeMs, notes)
   }
 
@@ -160,7 +196,7 @@ export class RecordAges {
   async #write(): Promise<void> {
     if (this.#file === undefined || this.#time === undefined) return
     const arrivals = Object.fromEntries(Array.from(this.#arrivals, ([group, marks]) => [group, marks.all]))
-    const notes: Notes = { ...this.#time.saved, arrivals }
+    const notes: Notes = { ...this.#time.saved, arrivals, restore: this.#restore }
     try {
       await this.#file.save(`${JSON.stringify(notes)}\n`)
       this.#savedMs = this.#wallMs
@@ -176,14 +212,26 @@ export class RecordAges {
   }
 }
 
+/**
+ * Whether a restore at `offset` may lie between the timestamps of the segment at `at` and of the next one. Offsets do not
+ * tell exactly: an entry without records may date a segment, and a compacted range ends with a gap.
+ */
+function mayBeLastBefore(offset: number, segments: readonly SegmentExtent[], at: number): boolean {
+  const firstOffset = segments[at - 1]?.nextOffset ?? 0
+  const laterOffset = segments[at + 1]?.nextOffset ?? Number.POSITIVE_INFINITY
+  const mayBeEarlier = firstOffset < offset || segments[at]!.nextOffset === offset
+  return mayBeEarlier && offset <= laterOffset
+}
+
 /** @throws TypeError if the saved clock jumps and arrival times are malformed */
 function notesOf(value: unknown): Notes {
-  const { wallMs, gaps, arrivals } = value as Partial<Notes>
+  const { wallMs, gaps, arrivals, restore } = value as Partial<Notes>
   const areMarks = Object.values(arrivals ?? {}).every(marks =>
     marks.every(({ offset, atMs }) => Number.isFinite(offset) && Number.isFinite(atMs)),
   )
   const areGaps = gaps?.every(({ fromMs, toMs }) => Number.isFinite(fromMs) && Number.isFinite(toMs))
-  if (!Number.isFinite(wallMs) || areGaps !== true || arrivals === undefined || !areMarks) {
+  const isRestore = restore === undefined || Number.isFinite(restore.atMs)
+  if (!Number.isFinite(wallMs) || areGaps !== true || arrivals === undefined || !areMarks || !isRestore) {
     throw new TypeError('unexpected format')
   }
   return value as Notes

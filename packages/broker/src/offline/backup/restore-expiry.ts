@@ -1,28 +1,15 @@
 /**
- * Finds the topics of a backup that lose data once they are restored, because time has passed. Records and streams keep
- * their timestamps, so they age while they lie in a backup.
- *
- * Limits of size and `retention: 'consumed'` do not depend on time: they remove only what the original cluster was about
- * to remove. The result is only reported, so the local clock has no effect on what a node restores.
+ * Finds the topics of a backup with streams whose lifetime may have ended since. The result is only reported, so the
+ * local clock has no effect on what a node restores.
  */
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
-import { type Frame, FrameKind, retentionLimits } from '@millrace/record'
+import { type Frame, FrameKind } from '@millrace/record'
 import { type CatalogueContents, controlRecordsIn, scanArchive } from '@millrace/topics/offline'
 import { FrameScanner } from './frame-scanner.ts'
 import { type BackupGroup, type BackupManifest, baseOf, groupFiles } from './manifest.ts'
 
-/** A topic with records that are older than its retention. The first retention pass may remove them. */
-export interface ExpiredTopic {
-  readonly topic: string
-  readonly retentionMs: number
-  /** Time of the oldest record in ISO 8601. For a compacted partition, the time at which its compacted part ends. */
-  readonly oldestAt: string
-}
-
 export interface Expiry {
-  /** Topics with records that are older than their retention, by this machine's clock. */
-  readonly expiredTopics: readonly ExpiredTopic[]
   /** Topics with streams whose `ttlMs` or `expireTime` may have passed since the backup. */
   readonly topicsWithExpiredStreams: readonly string[]
 }
@@ -34,34 +21,15 @@ export async function expiryOf(
   catalogue: CatalogueContents,
   nowMs: number,
 ): Promise<Expiry> {
-  const expiredTopics: ExpiredTopic[] = []
   const topicsWithExpiredStreams: string[] = []
   const groupsByTopic = Map.groupBy(manifest.groups, ({ topic }) => topic)
   const period = { fromMs: Date.parse(manifest.startedAt), toMs: nowMs }
   for (const { info } of catalogue.topics) {
     const groups = groupsByTopic.get(info.name) ?? []
-    const { retentionMs } = retentionLimits(info.config)
-    const oldestMs = retentionMs === 0 ? Number.POSITIVE_INFINITY : await oldestRecordMs(dir, groups)
-    if (oldestMs < nowMs - retentionMs)
-      expiredTopics.push({ topic: info.name, retentionMs, oldestAt: new Date(oldestMs).toISOString() })
     if (info.config.keys === true && (await hasFrame(dir, groups, frame => mayExpireIn(frame, period))))
       topicsWithExpiredStreams.push(info.name)
   }
-  return { expiredTopics, topicsWithExpiredStreams }
-}
-
-/** @returns Infinity if the partitions have no record */
-async function oldestRecordMs(dir: string, groups: readonly BackupGroup[]): Promise<number> {
-  let oldestMs = Number.POSITIVE_INFINITY
-  for (const group of groups) {
-    if ((group.kept?.records ?? 0) > 0) oldestMs = Math.min(oldestMs, group.base.timestamp)
-    for await (const { header } of framesOf(dir, group)) {
-      if (header.kind !== FrameKind.records) continue
-      oldestMs = Math.min(oldestMs, header.timestamp)
-      break
-    }
-  }
-  return oldestMs
+  return { topicsWithExpiredStreams }
 }
 
 /** Whether the frame has a stream whose lifetime may end in the period. Later uses and deletions are not considered. */
