@@ -65,6 +65,38 @@ async function assertOthersInStep(shop: Shop): Promise<string> {
 }
 
 export const FULL_DISKS: Readonly<Record<string, (world: SimulatedWorld) => Promise<void>>> = {
+  async 'a disk that topics fill is announced in time, with a command that frees it'(world) {
+    const lines: string[] = []
+    const log = world.log.bind(world)
+    world.log = line => {
+      lines.push(line)
+      log(line)
+    }
+    const settings = { 'storage.diskReserveBytes': SMALL_RESERVE_BYTES }
+    const shop = new Shop(await startCluster({ nodes: 1, secure: false, settings }))
+    const node = shop.cluster.nodes[0]!
+    const freeBytes = SMALL_RESERVE_BYTES + BALLAST_BYTES + 2 * BIG_BYTES
+    Object.assign(world.host('node-1'), { freeBytes, countedFolder: node.layout.dataDir })
+    for (const name of ['small', 'big']) await shop.client.topics.create(name, { partitions: 1 })
+    await shop.append(SMALL, 'small')
+    const appendMiB = async (count: number): Promise<void> => {
+      for (let bytes = 0; bytes < count * MIB; bytes += LARGE.length) await shop.append(LARGE, 'big')
+      await sleep(FREED_MS)
+    }
+    await appendMiB(16)
+    let status = await shop.status()
+    assert.match(status, /Healthy/)
+    // An append fails if the disk is full before it is announced.
+    for (; status.includes('Healthy'); status = await shop.status()) await appendMiB(1)
+    await appendMiB(2)
+    const announcement = /the disk fills.* are big \(\d+MiB\), small .*millrace topics alter big --retention 30d/
+    assert.match(status, announcement)
+    await until('a line in the log', () => lines.some(line => announcement.test(line)))
+    await shop.millrace('cluster', 'status', '--wait', '1s')
+    await shop.millrace('topics', 'alter', 'big', '--retention', '30d')
+    assert.match(await shop.status(), /Healthy/)
+  },
+
   async 'a rebuild that does not fit waits until its old files are moved away'(world) {
     const shop = await openWith(['big'], 3)
     const node = limitDisk(world, shop, 1.25 * BIG_BYTES)

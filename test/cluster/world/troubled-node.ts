@@ -81,7 +81,10 @@ export const TROUBLED_NODES: Readonly<Record<string, (world: SimulatedWorld) => 
       await sleep(WAIT_MS)
       for (let record = 0; record < 4 * PARTITIONS; record++) await shop.append(String(record), 'wide')
       await sleep(2 * WAIT_MS)
-      assert.equal(await problemsIn(shop), 'node 3: its disk is full; 12 partitions are under-replicated')
+      const [problem, remedy, ...others] = (await problemsIn(shop)).split('\n')
+      assert.equal(problem, 'node 3: its disk is full; 12 partitions are under-replicated')
+      assert.match(remedy!, /^node 3: the disk needs space: the largest topics are wide /)
+      assert.deepEqual(others, [])
     }
   },
 }

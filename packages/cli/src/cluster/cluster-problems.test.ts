@@ -68,12 +68,15 @@ test('what a node knows of itself counts', () => {
   expect(problemsOf(summarize(nodes), expected())).toEqual(['node 2: its clock is a day ahead'])
 })
 
-test.each(['CERTIFICATE_ENDS', 'PROVIDER_AWAY', 'MEMORY_FULL'])('%s is a warning, and no problem', code => {
-  const problems = [{ code, message: 'look at it' }]
-  const summary = summarize([WHOLE[0]!, report(2, { problems }), report(3)])
-  expect(problemsOf(summary, expected())).toEqual([])
-  expect(warningsOf(summary)).toEqual(['node 2: look at it'])
-})
+test.each(['CERTIFICATE_ENDS', 'DISK_FILLS', 'PROVIDER_AWAY', 'MEMORY_FULL'])(
+  '%s is a warning, and no problem',
+  code => {
+    const problems = [{ code, message: 'look at it' }]
+    const summary = summarize([WHOLE[0]!, report(2, { problems }), report(3)])
+    expect(problemsOf(summary, expected())).toEqual([])
+    expect(warningsOf(summary)).toEqual(['node 2: look at it'])
+  },
+)
 
 test('a member that another one cannot reach is named once', () => {
   const unreachable = [{ node: 3, from: 1, peerAddress: 'c:7080' }]

@@ -11,6 +11,7 @@ import { isUnreachable } from './replica-faults.ts'
 /** Problem codes that `cluster status --wait` ignores, because the remedy may be a rolling restart. */
 const WARNINGS: readonly string[] = [
   'CERTIFICATE_ENDS',
+  'DISK_FILLS',
   'PROVIDER_AWAY',
   'MEMORY_FULL',
   'MEMORY_EXHAUSTED',

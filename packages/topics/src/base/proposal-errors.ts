@@ -44,7 +44,7 @@ export function droppedProposal(
     case 'uncommittedBytesMax':
       return new MillraceError('THROTTLED', message, { details })
     case 'diskFull':
-      return new MillraceError('DISK_FULL', message, { details })
+      return new MillraceError('DISK_FULL', `${message}; millrace cluster status names the largest topics`, { details })
     case 'halted':
       return haltOf(group, what)?.refusal ?? new MillraceError('PARTITION_HALTED', message, { details })
     default: {

@@ -48,6 +48,7 @@ test('reports a disk that hangs, and not one that is slow', () => {
       topics: {
         retention: () => ({}),
         replicas: () => [],
+        list: () => [],
         asideFolders: [],
         memory: { level: 'free', exceedsShare: () => false },
         consumers: { stuckLetters: () => [] },
@@ -67,6 +68,7 @@ test('reports records that are late, and why', () => {
       topics: {
         retention: () => ({ isClockInDoubt: false }),
         replicas: () => [],
+        list: () => [],
         asideFolders: [],
         memory: { level: 'free', exceedsShare: () => false },
         consumers: { stuckLetters: () => [] },

@@ -5,6 +5,7 @@
 import type { StartedGroup, Topics } from '@millrace/topics'
 import type { BrokerContext } from './broker-context.ts'
 import { damagedRecords } from './damaged-records.ts'
+import { diskFillText } from './disk-fill.ts'
 import { isRemovalBegun } from './removal.ts'
 
 interface NodeProblem {
@@ -28,6 +29,7 @@ const SOURCES: readonly ProblemSource[] = [
   blockedPartitions,
   waitingLetters,
   stuckDisk,
+  fillingDisk,
   fullMemory,
   outOfTouch,
   providersAway,
@@ -132,6 +134,11 @@ function stuckDisk({ logStore }: BrokerContext): readonly NodeProblem[] {
   if (stuckMs < STUCK_MS) return []
   const message = `its disk has not finished a write for ${Math.round(stuckMs / 1_000)} s, so its replicas store nothing: check the disk`
   return [{ code: 'DISK_STUCK', message }]
+}
+
+function fillingDisk(context: BrokerContext): readonly NodeProblem[] {
+  const message = diskFillText(context)
+  return message === undefined ? [] : [{ code: 'DISK_FILLS', message }]
 }
 
 /**

@@ -54,6 +54,6 @@ const EFFECT = 'Its partitions accept appends only if a node with space can lead
 
 function fullText(change: SpaceChange): string {
   const more = change.reason === 'quota' ? 'or raise the quota and restart the node' : 'or give the disk more space'
-  const advice = `Delete topics, shorten their retention (which has no effect with cleanupPolicy compact), ${more}`
+  const advice = `Limit or delete the largest topics, which millrace cluster status names, ${more}`
   return `the disk is full: ${REASONS[change.reason](change)}. ${EFFECT}. ${advice}`
 }

@@ -9,6 +9,7 @@ import {
 } from '@millrace/proto'
 import { wallMs } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { diskRemedyText } from '../../core/cluster/disk-fill.ts'
 import type { ScatterGatherMethod } from '../../core/cluster/node-call.ts'
 import { nodeProblems } from '../../core/cluster/node-problems.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
@@ -70,8 +71,9 @@ function rowOf(context: BrokerContext): NodeRow {
   row.diskFreeBytes = BigInt(Math.floor(diskFreeBytes))
   row.diskSizeBytes = BigInt(Math.floor(diskSizeBytes))
   const fullInMs = diskFullInMs(context.features.console.history.get(`node/${nodeId}/free`), wallMs())
-  if (fullInMs === undefined || !logStore.acceptsAppends) return row
-  const message = `at the pace of the last hour, the disk is full in ${hours(fullInMs)}`
+  const isAnnounced = row.problems.some(({ code }) => code === 'DISK_FILLS')
+  if (fullInMs === undefined || !logStore.acceptsAppends || isAnnounced) return row
+  const message = `at the pace of the last hour, the disk is full in ${hours(fullInMs)}: ${diskRemedyText(context)}`
   row.problems.push(create(NodeProblemSchema, { code: 'DISK_FILLS', message }))
   return row
 }

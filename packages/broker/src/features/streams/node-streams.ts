@@ -211,7 +211,7 @@ function checkKeepsRecords({ name, config }: TopicInfo): void {
       `its cleanup policy ${config.cleanupPolicy} promises only the newest record of a key`) ||
     (config.untilConsumed === true && 'it removes records as soon as they are consumed')
   if (problem === false) return
-  const message = `topic ${name} cannot have streams: ${problem}. Use one with a limit of age, such as: millrace topics create NAME --keys --retention 30d`
+  const message = `topic ${name} cannot have streams: ${problem}. Use another one, such as: millrace topics create NAME --keys`
   throw new MillraceError('UNSUPPORTED', message, { details: { topic: name } })
 }
 
