@@ -60,7 +60,7 @@ async function soak(options: SoakOptions, signal: AbortSignal): Promise<void> {
   stack.defer(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }))
   const cluster = stack.use(await startCluster({ dir: folder, processes: (await builtCli()).LocalCluster }))
   await using client = connect(cluster.urls)
-  await client.topics.create(TOPIC, { partitions: 1, retentionMs: 0, retentionBytes: RETENTION_BYTES })
+  await client.topics.create(TOPIC, { partitions: 1, retentionBytes: RETENTION_BYTES })
   await cluster.leaders(TOPIC)
   const setup: LoadSetup = {
     ...{ urls: cluster.urls, topic: TOPIC, recordBytes: RECORD_BYTES },

@@ -319,7 +319,7 @@ async function topicLedByOther(cluster: LocalCluster, retentionBytes: number): P
   await using client = connect(cluster.urls)
   for (let i = 0; ; i++) {
     const topic = `catch-up-${i}`
-    await client.topics.create(topic, { partitions: 1, retentionMs: 0, retentionBytes })
+    await client.topics.create(topic, { partitions: 1, retentionBytes })
     let leader = 0
     await waitFor(
       async () => {

@@ -50,7 +50,7 @@ function userOf(c: Context): string {
 
 async function startOwnBroker(): Promise<Broker> {
   const { startBroker } = await import('millrace/broker')
-  const started = await startBroker({ dataDir: '.millrace', topics: { chats: { keys: true, retentionMs: 0 } } })
+  const started = await startBroker({ dataDir: '.millrace', topics: { chats: { keys: true } } })
   process.env.MILLRACE_URL = started.url
   return started
 }

@@ -5,8 +5,7 @@ import type { OrderEvent, Rule } from './order.ts'
 export type Orders = Topic<OrderEvent>
 
 export async function openOrders(client: Client): Promise<Orders> {
-  // With any retention an old order would lose its history, and could be placed again.
-  await client.topics.ensure('order-events', { keys: true, partitions: 12, retentionMs: 0 })
+  await client.topics.ensure('order-events', { keys: true, partitions: 12 })
   return client.topic('order-events', { value: json<OrderEvent>() })
 }
 

@@ -43,7 +43,7 @@ export class Webhooks {
   static async open(client: Client): Promise<Webhooks> {
     const { group, ...settings } = SENDER
     await client.topics.ensure('webhooks', { keys: true })
-    await client.topics.ensure('endpoints', { keys: true, retentionMs: 0 })
+    await client.topics.ensure('endpoints', { keys: true })
     await client.groups.ensure('webhooks', group, settings)
     return new Webhooks(client)
   }

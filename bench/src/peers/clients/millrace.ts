@@ -114,7 +114,7 @@ export async function millraceClient({ urls, access = {} }: MillraceConfig): Pro
     },
     retrying: async name => single(topicOf(name)),
     createTopic: async (name, partitions) => {
-      await client.topics.create(name, { partitions, replication: 3, retentionMs: 0 })
+      await client.topics.create(name, { partitions, replication: 3 })
       await led(client, name)
     },
     deleteTopic: name => client.topics.delete(name),

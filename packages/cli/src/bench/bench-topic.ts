@@ -66,7 +66,7 @@ export class BenchTopic {
       const { name = `bench-${randomBytes(4).toString('hex')}`, partitions = 1, replication } = request
       const config = replication === undefined ? {} : { replication }
       // Retention must not remove records during the measurement and verification.
-      await createTopic(cluster, { name, partitions, retentionMs: 0, ...config })
+      await createTopic(cluster, { name, partitions, ...config })
       const topic = await waitForLeaders(cluster, name, partitions).catch(async error => {
         await change(cluster, TopicService.method.deleteTopic, { name })
         throw error

@@ -2,9 +2,9 @@
  * Derives command-line options from a settings table: `--retention-bytes` sets `retentionBytes`, and `--attempts` sets
  * `attemptsMax`.
  */
-import type { Fields, ValueOf } from '@millrace/record'
+import { type Fields, TOPIC_FIELDS, type ValueOf } from '@millrace/record'
 import type { Command } from 'commander'
-import { formatQuantity, parseQuantity } from '../terminal/quantities.ts'
+import { checkUnit, formatQuantity, parseQuantity } from '../terminal/quantities.ts'
 
 const VALUES = { number: '<N>', size: '<SIZE>', duration: '<DURATION>' } as const
 
@@ -29,9 +29,12 @@ export function addFieldOptions(
     const choices = other !== undefined && 'choices' in other ? other.choices : []
     const meaning = other === undefined ? meanings[name] : `${meanings[name]}; ${meanings[option]}`
     const byDefault = withDefaults ? ` (default: ${formatQuantity(field.kind, field.fallback)})` : ''
-    command.option(`${flag} ${VALUES[field.kind]}`, `${meaning}${byDefault}`, text =>
-      choices.includes(text) ? text : parseQuantity(text, field, flag),
-    )
+    command.option(`${flag} ${VALUES[field.kind]}`, `${meaning}${byDefault}`, text => {
+      if (choices.includes(text)) return text
+      // Each duration of a topic decides when data is removed.
+      if (field.kind === 'duration' && name in TOPIC_FIELDS) checkUnit(text, flag)
+      return parseQuantity(text, field, flag)
+    })
   }
   return command
 }

@@ -23,7 +23,7 @@ import { storedDataJson, storedDataLines } from '../cluster/stored-data.ts'
 import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { growthHints } from './growing-topics.ts'
+import { growthHints, liftedLimitHints } from './growing-topics.ts'
 
 export interface ClusterStatus {
   readonly clusterId: string
@@ -58,6 +58,7 @@ export async function clusterStatus(given: ClusterTarget): Promise<ClusterStatus
     ...replicationHints((await topics) ?? [], summary.nodes.filter(({ status }) => !isBeingRemoved(status)).length),
     ...singleNodeHints((await topics) ?? [], summary),
     ...growthHints((await topics) ?? []),
+    ...liftedLimitHints((await topics) ?? [], cluster.featureLevel),
   ]
   const settings = new Map(
     nodes.map(described => {

@@ -24,6 +24,13 @@ export function parseQuantity(text: string, range: QuantityRange, name?: string)
   throw new CliError(`${name === undefined ? '' : `${name}: `}"${text}" is not ${value}`, EXIT.usage)
 }
 
+/** Refuses a duration without a unit, where it removes data: `30` would be 30 ms, and is seldom meant so. */
+export function checkUnit(text: string, name: string): void {
+  const isBare = /^[\d.]+$/.test(text.trim()) && Number(text) > 0
+  if (isBare)
+    throw new CliError(`${name}: "${text}" needs a unit, such as ${text.trim()}d or ${text.trim()}h`, EXIT.usage)
+}
+
 /** Formats a size, such as `14.2 MiB`. */
 export function formatBytes(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']

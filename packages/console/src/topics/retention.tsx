@@ -61,10 +61,15 @@ export function retentionInput({
 export function retentionOf(input: RetentionInput): object | undefined {
   const { cleanupPolicy, keep } = input
   if (input.kind === 'consumed') return { retention: 'consumed', cleanupPolicy, keep }
-  const retentionMs = parseDuration(input.age)
+  const retentionMs = parseAge(input.age)
   const retentionBytes = input.size.trim() === '' ? 0 : parseSize(input.size)
   if (retentionMs === undefined || retentionBytes === undefined) return undefined
   return { retentionMs, retentionBytes, cleanupPolicy, keep }
+}
+
+/** A number without a unit is refused: `30` would remove all records that are older than 30 ms. */
+function parseAge(text: string): number | undefined {
+  return Number(text) > 0 ? undefined : parseDuration(text)
 }
 
 interface RetentionFieldsProps {
@@ -92,7 +97,7 @@ export function RetentionFields({ value, onChange }: RetentionFieldsProps): VNod
           <Field
             label="Age"
             value={age}
-            hint="Such as 7d; 0: any"
+            hint="With a unit, such as 7d; 0: any"
             onInput={next => onChange({ ...value, age: next })}
           />
           <Field

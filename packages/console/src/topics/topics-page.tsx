@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { call, route } from '../base/call.ts'
 import { link } from '../base/link.ts'
 import { go, type Place } from '../base/place.ts'
-import { about, count, counted, duration, rate, size } from '../base/quantities.ts'
+import { about, count, counted, duration, durationWord, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRowRates } from '../base/use-rates.ts'
@@ -102,7 +102,7 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
   const [keys, setKeys] = useState(false)
   const [retention, setRetention] = useState<RetentionInput>({
     kind: 'age',
-    age: '7d',
+    age: '0',
     size: '',
     cleanupPolicy: 'delete',
     keep: 'all',
@@ -111,6 +111,7 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
   const { cleanupPolicy } = retention
   const flags = [
     ...(keys ? ['--keys'] : []),
+    ...retentionFlags(retention),
     ...(cleanupPolicy === 'delete' ? [] : ['--cleanup-policy', cleanupPolicy]),
     ...(retention.keep === 'all' ? [] : ['--keep', retention.keep]),
   ]
@@ -141,6 +142,14 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
       <RetentionFields value={retention} onChange={setRetention} />
     </FormDialog>
   )
+}
+
+function retentionFlags({ kind, age, size: bytes }: RetentionInput): string[] {
+  if (kind === 'consumed') return ['--retention', kind]
+  return [
+    ...(age.trim() === '0' ? [] : ['--retention', durationWord(age)]),
+    ...(bytes.trim() === '' ? [] : ['--retention-bytes', bytes.trim()]),
+  ]
 }
 
 function NoTopics({ isFiltered }: { readonly isFiltered: boolean }): VNode {

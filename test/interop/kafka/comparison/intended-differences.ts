@@ -61,6 +61,13 @@ export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
   },
   {
     request: /^(CreateTopics|DescribeConfigs)/,
+    path: /\/retention\.ms\/value$/,
+    here: ['-1'],
+    reason: 'Nothing expires unless somebody has chosen a limit.',
+    manual: 'Unlike in Kafka, both are unlimited by default',
+  },
+  {
+    request: /^(CreateTopics|DescribeConfigs)/,
     path: /\/max\.message\.bytes\/value$/,
     here: ['1048576'],
     reason: 'The limit is that of all records of Millrace.',

@@ -9,7 +9,7 @@ import { archiveLines } from '../../reports/archive-report.ts'
 import { copyingLine, extentOf, ProgressLine, shareOf } from '../../reports/backup-report.ts'
 import { CliError, Interrupted } from '../../terminal/cli-error.ts'
 import { EXIT, type ExitCode } from '../../terminal/exit-code.ts'
-import { formatAge, formatCount, formatCounted, parseQuantity } from '../../terminal/quantities.ts'
+import { checkUnit, formatAge, formatCount, formatCounted, parseQuantity } from '../../terminal/quantities.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { withExitCode } from './errors.ts'
 
@@ -42,7 +42,8 @@ export function archiveCommands(terminal: Terminal, setExitCode: (code: ExitCode
         .description(description)
         .addArgument(new Argument('<ARCHIVE>', 's3://BUCKET/PREFIX or file:///DIR')),
     )
-  const keep = (): Option => durationOption('--keep', 'how long a series stays after its last cut, at least 1d', DAY_MS)
+  const keep = (): Option =>
+    new Option('--keep <DURATION>', 'how long a series stays after its last cut, at least 1d').argParser(parseKeep)
   return [
     addClusterOptions(
       command('follow', 'archive a running cluster continuously, until it is stopped', [
@@ -71,6 +72,11 @@ export function archiveCommands(terminal: Terminal, setExitCode: (code: ExitCode
       jsonOption(),
     ]).action((address: string, flags: PruneFlags) => withExitCode(prune(terminal, address, flags))),
   ]
+}
+
+function parseKeep(text: string): number {
+  checkUnit(text, '--keep')
+  return parseQuantity(text, { kind: 'duration', min: DAY_MS }, '--keep')
 }
 
 function durationOption(flag: string, description: string, min: number, max?: number): Option {
