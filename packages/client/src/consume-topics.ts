@@ -1,6 +1,5 @@
 /** Implements `topic.consume()` and `client.consume()`. The browser bundle has no workers and omits this module. */
 import { checkNumber, checkOptions, MillraceError } from '@millrace/record'
-import { warnOnce } from './base/warning.ts'
 import { Consumption } from './features/groups/consumer/consumption.ts'
 import {
   CONSUME_OPTIONS,
@@ -52,7 +51,7 @@ export function consumeTopics(
     names.add(name)
     return joinTopic(scope, consumed.topic, topicOptions)
   })
-  if (topics.length > 1) warnOfLimits(topicOptions, [...names])
+  if (topics.length > 1) refuseLimits(topicOptions, [...names])
   return new Consumption(
     scope,
     joinTopics(joins, scope.closeTimeoutMs, checkWeights(weights, topics.length)),
@@ -60,16 +59,18 @@ export function consumeTopics(
   )
 }
 
-/** Each topic has a group of its own, and so the whole limit. */
-function warnOfLimits(options: ConsumeTopicsOptions, topics: readonly string[]): void {
+/**
+ * Each topic has a group of its own, which would get the whole limit.
+ * @throws INVALID_ARGUMENT
+ */
+function refuseLimits(options: ConsumeTopicsOptions, topics: readonly string[]): void {
   const limits = (['ratePerSecond', 'keyRatePerSecond', 'keyConcurrency'] as const).filter(
     name => (options[name] ?? 0) > 0,
   )
   if (limits.length === 0) return
-  const times = `each of ${topics.join(', ')} has it separately, so the worker may get ${topics.length} times as much`
-  warnOnce(
-    `${limits.join(', ')} of group ${options.group}: ${times}. Divide it among the topics with groups.ensure(), and leave it out here`,
-  )
+  const why = `each of ${topics.join(', ')} would have it separately, and the worker would get ${topics.length} times as much`
+  const remedy = 'Divide it among the topics with groups.ensure(), and leave it out here'
+  throw new MillraceError('INVALID_ARGUMENT', `${limits.join(', ')}: ${why}. ${remedy}`)
 }
 
 /**

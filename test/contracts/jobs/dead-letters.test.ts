@@ -3,7 +3,7 @@
 import { type Broker, startBroker } from '@millrace/broker'
 import { bytes, type Client, connect, json, type NewGroupOptions, nullable, type Topic, text } from '@millrace/client'
 import { LIMITS, MillraceError } from '@millrace/record'
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { ConsumerHost } from '../../../packages/topics/src/features/groups/leader/consumer-host.ts'
 import { LetterReader } from '../../../packages/topics/src/features/groups/letters/letter-reader.ts'
 import { OutboxSender } from '../../../packages/topics/src/features/results/leader/outbox-sender.ts'
@@ -242,12 +242,10 @@ test('HTTP sets, shows and removes the target, and says which attempt is the las
   expect(await http('PATCH', '/g', { deadLetters: null })).not.toHaveProperty('deadLetters')
 })
 
-test('a worker warns if its group has no letters', async () => {
-  const warnings: string[] = []
-  const listen = ({ message }: Error) => void warnings.push(message)
-  process.on('warning', listen)
-  onTestFinished(() => void process.off('warning', listen))
+test('a worker turns letters on in a group that has none', async () => {
   await client.groups.ensure('jobs', 'g', { attemptsMax: 2, backoffMinMs: 1 })
   work(DROP)
-  await expect.poll(() => warnings).toEqual([expect.stringContaining('has deadLetters none, not failed with drop')])
+  await expect
+    .poll(() => client.groups.describe('jobs', 'g'))
+    .toMatchObject({ deadLetters: { topic: 'failed', drop: true } })
 })

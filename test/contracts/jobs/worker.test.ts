@@ -99,34 +99,6 @@ test('a worker that ends before it takes part is never ready', async () => {
   await expect(stopped.ready).rejects.toMatchObject({ code: 'CANCELLED' })
 })
 
-test('settings that a group does not have are named in a warning', async () => {
-  await client.groups.ensure('jobs', 'g', { attemptsMax: 7 })
-  const told = warningOf('consumer group g of jobs')
-  await using _worker = jobs.consume({ group: 'g', attemptsMax: 2, backoffMinMs: 1_000 }).run(() => undefined)
-  expect(await told).toContain('has attemptsMax 7, not 2.')
-})
-
-test('ensure names the settings that a group does not have', async () => {
-  await client.groups.ensure('jobs', 'ensured', { attemptsMax: 7 })
-  const told = warningOf('consumer group ensured')
-  await client.groups.ensure('jobs', 'ensured', { attemptsMax: 7, start: 'latest' })
-  expect(await client.groups.ensure('jobs', 'ensured', { attemptsMax: 7, order: 'none' })).toBe(false)
-  expect(await told).toContain('has order key, not none.')
-})
-
-test.for([
-  ['kept', { retentionMs: 604_800_000 }, { partitions: 1, retentionMs: 0 }, 'retentionMs 604800000, not 0'],
-  ['queue', {}, { retention: 'consumed' }, 'retention none, not consumed'],
-  ['store', { retention: 'consumed' }, { retentionMs: 0 }, 'retention consumed'],
-  ['wide', {}, { partitions: 2, retentionBytes: 5 }, 'partitions 1, not 2; retentionBytes 0, not 5'],
-] as const)('ensure names the settings that the topic %s does not have', async ([name, first, second, others]) => {
-  const told = warningOf(`topic ${name}`)
-  const { topic } = await client.topics.ensure(name, { partitions: 1, ...first })
-  for (const same of [{}, first, { retentionMs: undefined }]) await client.topics.ensure(name, same)
-  expect(await client.topics.ensure(name, second)).toMatchObject({ created: false, topic: { config: topic.config } })
-  expect(await told).toContain(`topic ${name} has ${others}.`)
-})
-
 test('onFailure that throws is told, and the worker goes on', async () => {
   await jobs.appendMany([{ value: 'bad' }, { value: 'good' }])
   const told = warningOf('onFailure')

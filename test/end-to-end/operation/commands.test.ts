@@ -37,9 +37,9 @@ describe('the commands against a cluster', () => {
       exitCode: 1,
       stderr: expect.stringMatching(ONE_LINE),
     })
-    expect(await millrace(['topics', 'create', 'books', '--if-not-exists', '--retention', '0'])).toMatchObject({
-      exitCode: 0,
-      stderr: expect.stringMatching(/topic books has retentionMs \d+, not 0/),
+    expect(await millrace(['topics', 'create', 'books', '--if-not-exists', '--retention', '1d'])).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringMatching(/topic books has retentionMs 0, not \d+.*SETTINGS_DIFFER/),
     })
     expect((await millrace(['topics', 'list'])).stdout).toMatch(/^books +2 +3 +none +0$/m)
     const described = JSON.parse((await millrace(['topics', 'describe', 'books', '--json'])).stdout)

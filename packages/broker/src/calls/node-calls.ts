@@ -4,7 +4,14 @@
  */
 
 import { create, type DescMethodUnary, isMessage, type Message } from '@bufbuild/protobuf'
-import { BackupService, CancelScheduledByPrefixRequestSchema, LogService, Permission } from '@millrace/proto'
+import {
+  BackupService,
+  CancelScheduledByPrefixRequestSchema,
+  CreateGroupResponseSchema,
+  CreateTopicResponseSchema,
+  LogService,
+  Permission,
+} from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { CallRights } from '../access/call-rights.ts'
 import { usernameOf } from '../access/caller.ts'
@@ -63,7 +70,7 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
       .catch((error: unknown) => {
         throw forwarded ? error : retryableIfBehind(error, nextTopicId)
       })
-    if (!forwarded) noteAct(context(), access, method, request)
+    if (!forwarded) noteAct(context(), access, method, request, answer)
     const bytes = sizeOf(access, method, answer)
     // Never delay the response to a write: a lease could expire, or the caller could time out and retry.
     if (changesNothing(method)) await access.pace(bytes)
@@ -73,8 +80,16 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
 }
 
 /** Adds an administrative call to the console's activity list. */
-function noteAct(context: BrokerContext, access: CallRights, method: DescMethodUnary, request: Message): void {
-  if (!isAct(needOf(method)) || changesNothing(method)) return
+function noteAct(
+  context: BrokerContext,
+  access: CallRights,
+  method: DescMethodUnary,
+  request: Message,
+  answer: Message,
+): void {
+  const changed = changedSettingsOf(answer)
+  const isAdministrative = isAct(needOf(method)) && !changesNothing(method)
+  if (!isAdministrative && changed.length === 0) return
   const { dryRun, renews } = request as { readonly dryRun?: boolean; readonly renews?: boolean }
   if (dryRun === true || renews === true || method.name.startsWith('List')) return
   if (isLaterPortion(request)) return
@@ -82,15 +97,22 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
   if (method === BackupService.method.takeCut) return
   const { topic = '', group = '', name = '', node } = targetOf(request) as Readonly<Record<string, string | undefined>>
   const subject = [topic, group].filter(Boolean).join('/') || name || (node === undefined ? '' : `node ${node}`)
+  const act = changed.length > 0 ? `change ${changed.join(', ')} of` : actOf(method.name, request as object)
   context.features.console.activity.add({
     code: 'CALL',
-    message: `${actOf(method.name, request as object)} ${subject}`.trim(),
+    message: `${act} ${subject}`.trim(),
     identity: access.identity,
     username: usernameOf(access.caller),
     address: access.address,
     topic,
     group,
   })
+}
+
+/** The settings that a program has changed by naming them for an existing topic or consumer group. */
+function changedSettingsOf(answer: Message): readonly string[] {
+  const isEnsured = isMessage(answer, CreateTopicResponseSchema) || isMessage(answer, CreateGroupResponseSchema)
+  return isEnsured ? answer.changed : []
 }
 
 /**

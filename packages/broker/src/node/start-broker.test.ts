@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { Credentials } from '@millrace/credentials'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { StartError } from '../base/support/start-error.ts'
 import { clusterClient } from '../core/cluster/single-calls.ts'
 import { checkFreeSpace } from '../core/storage/free-space.ts'
@@ -32,14 +32,15 @@ const read = async (url: string) => {
 }
 
 describe('startBroker', () => {
-  test('warns of topics that its data folder has with other settings', async () => {
+  test('does not start with settings that would remove records of its data folder', async () => {
     const dataDir = join(temporaryFolder(), 'data')
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    onTestFinished(() => warn.mockRestore())
     await (await startBroker({ dataDir, topics: { orders: { partitions: 1 } } })).close()
-    expect(warn).not.toHaveBeenCalled()
-    await (await startBroker({ dataDir, topics: { orders: { partitions: 1, retentionMs: 5 } } })).close()
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('retentionMs 0, not 5'), 'MillraceWarning')
+    await expect(startBroker({ dataDir, topics: { orders: { partitions: 1, retentionMs: 5 } } })).rejects.toMatchObject(
+      {
+        code: 'SETTINGS_DIFFER',
+        message: expect.stringContaining('retentionMs 0, not 5'),
+      },
+    )
   })
 
   test('serves topics in memory until it is disposed', async () => {

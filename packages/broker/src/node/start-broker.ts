@@ -8,11 +8,9 @@ import {
   checkNumber,
   checkOptions,
   MillraceError,
-  otherTopicSettings,
   TOPIC_FIELDS,
   type TopicSettings,
   topicConfigJson,
-  topicSettings,
 } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicConfig } from '@millrace/topics'
@@ -28,6 +26,7 @@ import { StartError } from '../base/support/start-error.ts'
 import { retryOnLeaderChange } from '../core/calls/routing.ts'
 import { waitForLeaders } from '../core/catalogue/leader-wait.ts'
 import { awaitFeatureLevel } from '../core/catalogue/level-rise.ts'
+import { logNamedSettings } from '../core/catalogue/topic-admin.ts'
 import { catchUp } from '../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import { checkIntent, foundingOf, type NodeIdentity } from '../core/storage/founding.ts'
@@ -49,7 +48,7 @@ type NewTopicConfig = TopicSettings & StoredSettings
 export interface StartBrokerOptions {
   /** Folder for all data, which is created if it is missing. Default: memory. */
   readonly dataDir?: string | undefined
-  /** Topics to create before the promise resolves, each with its `TopicConfig`. Existing topics are not changed. */
+  /** Topics to create before the promise resolves, each with its `TopicConfig`. Existing ones are treated as by `topics.ensure`. */
   readonly topics?: Readonly<Record<string, NewTopicConfig>> | undefined
   /** Client port on 127.0.0.1. The default, 0, selects any free port. */
   readonly port?: number | undefined
@@ -255,9 +254,8 @@ async function createTopics(context: BrokerContext, wanted: NonNullable<StartBro
   for (const [name, config] of Object.entries(wanted)) {
     await retryOnLeaderChange(context, call, async () => {
       await awaitFeatureLevel(context, signal)
-      const { topic } = await topics.create({ name, config: topicConfigJson(config), ifNotExists: true })
-      const warning = otherTopicSettings(name, config, topicSettings(topic.config))
-      if (warning !== undefined) process.emitWarning(warning, 'MillraceWarning')
+      const result = await topics.create({ name, config: topicConfigJson(config), ifNotExists: true })
+      logNamedSettings(context, { topic: name }, result)
     })
   }
   await catchUp(context)

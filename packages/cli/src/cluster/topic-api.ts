@@ -1,7 +1,16 @@
 /** Topic admin requests. Any node serves them, and forwards changes to the catalogue's leader. */
 import { fromJson } from '@bufbuild/protobuf'
 import { type OutboxTarget, ResultService, type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
-import { MillraceError, type TopicSettings, topicConfigJson, withKnownSettings } from '@millrace/record'
+import {
+  assertSameSettings,
+  MillraceError,
+  namedTopicTexts,
+  type TopicSettings,
+  topicConfigJson,
+  topicSettings,
+  topicTexts,
+  withKnownSettings,
+} from '@millrace/record'
 import type { ClusterTarget } from './cluster-target.ts'
 import { ask, change } from './node-api.ts'
 
@@ -10,14 +19,16 @@ export interface NewTopic extends TopicSettings {
   readonly ifNotExists?: boolean
 }
 
-/** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, TOPIC_EXISTS, UNSUPPORTED, UNREACHABLE */
+/** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, TOPIC_EXISTS, SETTINGS_DIFFER, UNSUPPORTED, UNREACHABLE */
 export async function createTopic(
   target: ClusterTarget,
   { name, ifNotExists = false, ...settings }: NewTopic,
 ): Promise<{ readonly topic: Topic; readonly created: boolean }> {
   const request = { name, config: fromJson(TopicConfigSchema, topicConfigJson(settings)), ifNotExists }
   const answer = change(target, TopicService.method.createTopic, request)
-  const { topic, created } = await withKnownSettings(request, settings, answer)
+  const { topic, created, isCompared } = await withKnownSettings(request, settings, answer)
+  const current = topicTexts(topicSettings(topic?.config ?? {}))
+  if (!created && !isCompared) assertSameSettings({ topic: name, wanted: namedTopicTexts(settings), current })
   return { topic: present(topic), created }
 }
 
@@ -66,6 +77,8 @@ export async function describeOutbox(target: ClusterTarget, { name, partitions }
     // An older node lacks this RPC, whether it is called directly or by forwarding.
     if (error.code !== 'INVALID_ARGUMENT' && error.code !== 'UNSUPPORTED') return { targets, problem: error.message }
   }
+  const leaderless = partitions.filter(({ leaderNode }) => leaderNode === 0).map(({ partition }) => partition)
+  if (leaderless.length > 0) return { targets, problem: `partition ${leaderless.join(', ')} has no leader` }
   return { targets }
 }
 

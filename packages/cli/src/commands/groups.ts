@@ -159,7 +159,7 @@ async function allPages(
 const WITHOUT_WAITING = { connectTimeoutMs: 1 }
 
 function createCommand(terminal: Terminal): Command {
-  const command = inGroup('create', 'create a group before its first worker does')
+  const command = inGroup('create', 'create a group, or name its settings as a worker does')
   return addLetterOptions(addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, true))
     .addOption(startOption())
     .addOption(orderOption())
@@ -172,7 +172,7 @@ function createCommand(terminal: Terminal): Command {
       }
       const created = await withClient(flags, client => client.groups.ensure(topic, group, options), WITHOUT_WAITING)
       if (flags.json === true) terminal.print(JSON.stringify({ topic, group, created }))
-      else terminal.note(`group ${group} of ${topic} ${created ? 'is created' : 'exists, and stays as it is'}`)
+      else terminal.note(`group ${group} of ${topic} ${created ? 'is created' : 'exists'}`)
     })
 }
 

@@ -2,14 +2,15 @@
 import { formatSize } from '@millrace/broker/text'
 import { type Partition, type Topic, TopicService } from '@millrace/proto'
 import {
+  hasUnknownOffsets,
   LIMITS,
-  otherTopicSettings,
   plainFields,
   recordCount,
   retentionLimits,
   TOPIC_FIELDS,
   TOPIC_MEANINGS,
   topicSettings,
+  withoutUnknownOffsets,
 } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { ask, CHANGE_TIMEOUT_MS, change } from '../cluster/node-api.ts'
@@ -18,6 +19,7 @@ import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-opt
 import { addFieldOptions, namedFields } from '../options/field-options.ts'
 import { growthHints } from '../reports/growing-topics.ts'
 import { outboxLines } from '../reports/outbox-report.ts'
+import { CliError } from '../terminal/cli-error.ts'
 import { formatBytes, formatCount, formatCounted, formatDuration, parseCount } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -59,6 +61,9 @@ export function topicsCommand(terminal: Terminal): Command {
           for (const line of outboxLines(targets, Date.now())) terminal.print(line)
         }
         if (problem !== undefined) terminal.note(`not all forwarding queues are known: ${problem}`)
+        const silent = topic.partitions.filter(hasUnknownOffsets).map(({ partition }) => partition)
+        if (silent.length > 0)
+          throw new CliError(`partition ${silent.join(', ')} does not answer: this description is incomplete`)
       }),
   )
   topics.addCommand(
@@ -102,15 +107,13 @@ function alterCommand(terminal: Terminal): Command {
 function createCommand(terminal: Terminal): Command {
   const command = clusterCommand('create', 'create a topic').argument('<TOPIC>')
   return addSettings(command, true)
-    .option('--if-not-exists', 'succeed if the topic already exists')
+    .option('--if-not-exists', 'accept an existing topic, and put the given settings into effect')
     .action(async (name: string, options: CreateOptions) => {
       const { ifNotExists = false } = options
       const settings = namedFields(TOPIC_FIELDS, options)
       const { topic, created } = await createTopic(clusterOf(options), { name, ifNotExists, ...settings })
       if (options.json === true) terminal.print(JSON.stringify({ ...topicJson(topic), created }))
       else terminal.note(`topic ${name} ${created ? 'is created' : 'exists'}: ${configText(topic)}`)
-      const warning = otherTopicSettings(name, settings, topicSettings(topic.config!))
-      if (!created && warning !== undefined) terminal.note(warning)
     })
 }
 
@@ -168,7 +171,7 @@ function printTopics(terminal: Terminal, topics: readonly Topic[]): void {
     String(topic.partitions.length),
     String(topic.config!.replication),
     retentionText(topic),
-    formatCount(recordsOf(topic)),
+    topic.partitions.some(hasUnknownOffsets) ? 'unknown' : formatCount(recordsOf(topic)),
     ...(hasMore ? [String(topic.config!.keys ?? false), topic.config!.cleanupPolicy ?? 'delete'] : []),
     ...(hasKeep ? [topic.config!.keep ?? 'all'] : []),
   ])
@@ -195,8 +198,9 @@ function printTopic(terminal: Terminal, topic: Topic): void {
     partition.leaderNode === 0 ? terminal.paint('red', 'none') : String(partition.leaderNode),
     String(partition.term),
     partition.nodes.join(' '),
-    String(partition.logStartOffset),
-    String(partition.highWatermark),
+    ...[partition.logStartOffset, partition.highWatermark].map(offset =>
+      hasUnknownOffsets(partition) ? 'unknown' : String(offset),
+    ),
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)
   for (const { haltReason } of topic.partitions) if (haltReason) terminal.print(terminal.paint('red', haltReason))
@@ -238,9 +242,10 @@ function topicJson({ name, config, partitions }: Topic): object {
     config: settings,
     partitions: partitions.map(({ group: _, ...partition }) => ({
       ...plainFields(partition),
+      ...withoutUnknownOffsets(partition),
       ...(partition.compaction && { compaction: plainFields(partition.compaction) }),
       leader: partition.leaderNode === 0 ? null : partition.leaderNode,
-      logStart: Number(partition.logStartOffset),
+      logStart: hasUnknownOffsets(partition) ? undefined : Number(partition.logStartOffset),
     })),
   }
 }

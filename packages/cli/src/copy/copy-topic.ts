@@ -3,7 +3,7 @@
  * another, with one batch in flight, so memory does not grow with the topic.
  */
 import type { Topic as DescribedTopic } from '@millrace/proto'
-import { otherTopicSettings, topicSettings } from '@millrace/record'
+import { differencesText, differingSettings, namedTopicTexts, topicSettings, topicTexts } from '@millrace/record'
 import { createTopic, describeTopic } from '../cluster/topic-api.ts'
 import { CliError, errorCodeOf } from '../terminal/cli-error.ts'
 import { formatCounted } from '../terminal/quantities.ts'
@@ -65,8 +65,11 @@ async function ensureTarget(
     throw refusal(
       `target ${name} has ${formatCounted(partitions.length, 'partition')} and the source has ${source.partitions.length}, so keys would not stay in their partitions; copy into a new topic with --to-topic`,
     )
-  const difference = otherTopicSettings(name, settings, topicSettings(config!))
-  if (difference !== undefined) onNote(difference)
+  const wanted = namedTopicTexts(settings)
+  const current = topicTexts(topicSettings(config!))
+  const differing = differingSettings(wanted, current)
+  if (differing.length > 0)
+    onNote(`topic ${name} has ${differencesText(differing, wanted, current)}, and keeps its settings`)
   return ensured
 }
 

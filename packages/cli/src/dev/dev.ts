@@ -40,7 +40,7 @@ export interface DevOptions {
 const STOP_GRACE_MS = 4000
 /** A short shutdown timeout: all nodes stop together, so none could take over leadership. */
 const SETTINGS = { shutdownMs: '3s' } as const
-const DEMO_TOPIC = { name: 'demo', partitions: 3 } as const
+const DEMO_TOPIC = 'demo'
 /** How long to wait for the nodes of a killed `millrace dev` to exit and free their ports. */
 const LEFT_OVER_MS = 6000
 
@@ -109,7 +109,7 @@ async function runCluster(
     printBanner(terminal, {
       layouts: cluster.layouts,
       folder: dir,
-      topic: DEMO_TOPIC.name,
+      topic: DEMO_TOPIC,
       command: commandName(),
       founded,
       tokenFile: security && tokenFile,
@@ -129,8 +129,8 @@ async function runCluster(
 }
 
 async function ensureDemoTopic(cluster: LocalCluster, signal: AbortSignal): Promise<void> {
-  const made = { what: `topic ${DEMO_TOPIC.name}`, timeoutMs: 30_000, signal }
-  await waitFor(() => createTopic(cluster.target, { ...DEMO_TOPIC, ifNotExists: true }), made)
-  const led = { what: `leaders of ${DEMO_TOPIC.name}`, timeoutMs: 30_000, signal }
+  const made = { what: `topic ${DEMO_TOPIC}`, timeoutMs: 30_000, signal }
+  await waitFor(() => createTopic(cluster.target, { name: DEMO_TOPIC, ifNotExists: true }), made)
+  const led = { what: `leaders of ${DEMO_TOPIC}`, timeoutMs: 30_000, signal }
   await waitFor(async () => (await cluster.summary()).partitions.every(({ leader }) => leader !== 0), led)
 }

@@ -140,7 +140,7 @@ export function startOption(): Option {
 
 export function orderOption(): Option {
   const { choices, fallback } = GROUP_FIELDS.order
-  const text = `for a new group: ${GROUP_MEANINGS.order} (default: ${fallback})`
+  const text = `${GROUP_MEANINGS.order}; it cannot change (default: ${fallback})`
   return new Option('--order <WHAT>', text).choices(choices)
 }
 

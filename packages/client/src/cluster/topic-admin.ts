@@ -8,20 +8,23 @@ import {
   type Topic as WireTopic,
 } from '@millrace/proto'
 import {
+  assertSameSettings,
   checkField,
   checkOptions,
   definedOnly,
   type Fields,
+  hasUnknownOffsets,
   LIMITS,
   MillraceError,
-  otherTopicSettings,
+  namedTopicTexts,
   TOPIC_FIELDS,
   topicConfigJson,
   topicSettings,
+  topicTexts,
   validateTopicName,
   withKnownSettings,
 } from '@millrace/record'
-import { warn, warnOnce } from '../base/warning.ts'
+import { warn } from '../base/warning.ts'
 import type { AnyCall } from './any-call.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 
@@ -70,7 +73,7 @@ export interface PartitionDescription {
   readonly haltReason?: string
   /** The Raft term, which rises with each election. */
   readonly term: number
-  /** First readable offset. Like `highWatermark`, it is the responding node's view. */
+  /** First readable offset. Like `highWatermark`, it is the responding node's view, and NaN if no replica responds. */
   readonly logStartOffset: number
   /** The offset after the last committed record. */
   readonly highWatermark: number
@@ -106,21 +109,19 @@ export class TopicAdmin {
   }
 
   /**
-   * Creates the topic unless it exists. An existing topic is left unchanged, and a warning names any settings that
-   * differ; use `alter` to change them.
+   * Creates the topic unless it exists. In an existing topic, the settings in `config` take effect. A setting that an
+   * operator has altered keeps its value while the program names the same one as before.
    * Waits up to `connectTimeoutMs` for a node to respond.
    *
    * @returns whether the topic was created, and its description
+   * @throws SETTINGS_DIFFER for another number of partitions, and for a change that would remove records
    */
   async ensure(
     name: string,
     config: TopicConfig = {},
     options: CallOptions = {},
   ): Promise<{ readonly created: boolean; readonly topic: TopicDescription }> {
-    const ensured = await this.#create(name, config, true, options)
-    const warning = otherTopicSettings(name, config, ensured.topic.config)
-    if (!ensured.created && warning !== undefined) warnOnce(warning)
-    return ensured
+    return await this.#create(name, config, true, options)
   }
 
   /**
@@ -198,9 +199,12 @@ export class TopicAdmin {
     const answer = ifNotExists
       ? this.#directory.ensure(create, options.signal)
       : this.#directory.callOnce(create, options.signal)
-    const { topic, created } = await withKnownSettings(request, config, answer)
+    const { topic: message, created, isCompared } = await withKnownSettings(request, config, answer)
     this.#directory.forget(name)
-    return { created, topic: described(present(topic)) }
+    const topic = described(present(message))
+    if (!created && !isCompared)
+      assertSameSettings({ topic: name, wanted: namedTopicTexts(config), current: topicTexts(topic.config) })
+    return { created, topic }
   }
 }
 
@@ -230,8 +234,8 @@ function described(topic: WireTopic): TopicDescription {
       nodes: partition.nodes,
       leaderNode: partition.leaderNode,
       term: Number(partition.term),
-      logStartOffset: Number(partition.logStartOffset),
-      highWatermark: Number(partition.highWatermark),
+      logStartOffset: hasUnknownOffsets(partition) ? Number.NaN : Number(partition.logStartOffset),
+      highWatermark: hasUnknownOffsets(partition) ? Number.NaN : Number(partition.highWatermark),
     })),
   }
 }

@@ -45,6 +45,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     id: 3,
     nodes: 3,
     avoided: 21,
+    history: 23,
   },
   'millrace.v1alpha1.AnnouncedJobs': {
     source: 16,
@@ -150,6 +151,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     grown_from: 3,
     earlier_growths: 5,
     timelines: 15,
+    history: 23,
   },
   'millrace.v1alpha1.CheckpointMeta': {
     format: 1,
@@ -236,6 +238,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     letters_topic: 22,
     letters_drop: 22,
     pass_parked: 23,
+    history: 23,
   },
   'millrace.v1alpha1.ConsumerOrder': {
     CONSUMER_ORDER_UNSPECIFIED: 2,
@@ -275,6 +278,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     config: 1,
     if_not_exists: 1,
     nodes: 1,
+    history: 23,
   },
   'millrace.v1alpha1.DecidedCall': {
     number: 12,
@@ -609,6 +613,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     group: 3,
     nodes: 3,
   },
+  'millrace.v1alpha1.NamedSetting': {
+    name: 23,
+    value: 23,
+  },
   'millrace.v1alpha1.NextOccurrences': {
     numbers: 6,
     due_ms: 6,
@@ -842,6 +850,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.SentJobs': {
     target_key: 16,
     flows: 16,
+  },
+  'millrace.v1alpha1.SettingsHistory': {
+    named: 23,
+    altered: 23,
+    is_incomplete: 23,
   },
   'millrace.v1alpha1.StartTimelineCommand': {
     timeline: 15,

@@ -20,6 +20,8 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   UNKNOWN_GROUP: 'The topic has no consumer group with this name.',
   GROUP_DELETED: 'The consumer group was deleted while a worker used it.',
   GROUP_BEHIND: 'Consumer groups have not consumed the records that would be removed; the message names them.',
+  SETTINGS_DIFFER:
+    'The topic or consumer group exists with other settings, which this call may not change; the message has the remedy.',
   RECORD_TAKEN_BACK:
     'A record of a consumer group is no longer leased to the worker, because of a seek or because the worker was presumed dead: its result is ignored.',
   JOB_NOT_DONE:

@@ -35,6 +35,7 @@ export type ErrorCode =
   | 'UNKNOWN_GROUP'
   | 'GROUP_DELETED'
   | 'GROUP_BEHIND'
+  | 'SETTINGS_DIFFER'
   | 'RECORD_TAKEN_BACK'
   | 'JOB_NOT_DONE'
   | 'WAIT_TIMEOUT'
@@ -167,6 +168,13 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
     connect: 'failed_precondition',
   },
   GROUP_BEHIND: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 409,
+    connect: 'failed_precondition',
+  },
+  SETTINGS_DIFFER: {
     outcome: 'not_stored',
     retryable: false,
     otherNodeMayHelp: false,

@@ -1,14 +1,6 @@
 import { expect, test } from 'vitest'
 import { MillraceError } from './errors.ts'
-import { otherTopicSettings, withKnownSettings } from './topic-fields.ts'
-
-test('keys and cleanupPolicy differ like other settings, and absent ones have their defaults', () => {
-  expect(otherTopicSettings('a', { keys: false, cleanupPolicy: 'delete' }, {})).toBeUndefined()
-  expect(otherTopicSettings('a', {}, { keys: true, cleanupPolicy: 'compact' })).toBeUndefined()
-  expect(otherTopicSettings('a', { keys: true, cleanupPolicy: 'compact' }, {})).toContain(
-    'has keys false, not true; cleanupPolicy delete, not compact.',
-  )
-})
+import { withKnownSettings } from './topic-fields.ts'
 
 test('settings that an older node has left out are an error', async () => {
   const answer = (created: boolean) => Promise.resolve({ topic: { config: { partitions: 3 } }, created })

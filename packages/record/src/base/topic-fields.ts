@@ -112,16 +112,6 @@ export function topicConfigJson({ retention, ...others }: TopicSettings): TopicC
   return { ...definedOnly(others), ...(retention === 'consumed' && { untilConsumed: true }) }
 }
 
-/** Explains how an existing topic's settings differ from the requested ones. Undefined if they match. */
-export function otherTopicSettings(name: string, wanted: TopicSettings, found: TopicSettings): string | undefined {
-  // A topic with `retention: 'consumed'` matches no requested time or size limit: both are 0 (unlimited), yet its
-  // records are still removed.
-  const isConsumed = found.retention && !wanted.retention && (wanted.retentionMs ?? wanted.retentionBytes) !== undefined
-  const others =
-    otherValues(TOPIC_FIELDS, wanted, { ...OMITTED_SETTINGS, ...found }) || (isConsumed && 'retention consumed')
-  return others ? `topic ${name} has ${others}. Settings apply only at creation: topics.alter changes them` : undefined
-}
-
 /**
  * Awaits a call that creates or alters a topic, and checks that newer settings took effect. Older nodes silently drop
  * unknown settings, and then refuse a change that has no others.

@@ -74,6 +74,15 @@ export interface CreateTopic {
   readonly ifNotExists: boolean
 }
 
+export interface CreatedTopic {
+  readonly topic: TopicInfo
+  readonly created: boolean
+  /** The settings of an existing topic that have got the named values. */
+  readonly changed: readonly string[]
+  /** The settings that keep another value, which an operator may have set. */
+  readonly presumedAltered: readonly string[]
+}
+
 /** An update of topic settings. An absent field keeps its value; a value from `OMITTED_SETTINGS` clears the setting. */
 export interface TopicChanges extends Partial<Omit<TopicConfig, 'cleanupPolicy' | 'keep'>> {
   readonly keep?: 'all' | 'latest'
@@ -133,7 +142,8 @@ export function checkChanges({ name, config }: TopicInfo, changes: TopicChanges,
   checkSettings(changes, nodes)
 }
 
-function checkSettings(settings: TopicChanges, nodes: number): void {
+/** @throws MillraceError INVALID_ARGUMENT naming the setting, its value and its range */
+export function checkSettings(settings: TopicChanges, nodes: number): void {
   const ranges = numbersOf(TOPIC_FIELDS)
   for (const setting of Object.keys(ranges) as (keyof typeof ranges)[]) {
     const value = settings[setting]

@@ -1,13 +1,18 @@
 /** Creates, changes and deletes topics, on the leader of the catalogue. `Topics` documents the calls. */
-import { TopicConfigSchema } from '@millrace/proto'
+import { CreateTopicCommandSchema, TopicConfigSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
+import { confirmLeader } from '../base/leader-entries.ts'
 import { notLeading } from '../base/proposal-errors.ts'
-import type { CreateTopic, TopicChanges, TopicConfig, TopicInfo } from '../base/topic-config.ts'
-import { checkChanges, decidesLiftedLimit, resolveConfig, storedChanges } from '../base/topic-config.ts'
+import { alteredHistory, historyAtCreation, type SettingsHistory } from '../base/settings-history.ts'
+import type { CreatedTopic, CreateTopic, TopicChanges, TopicConfig, TopicInfo } from '../base/topic-config.ts'
+import { changedConfig, checkChanges, checkSettings, resolveConfig, storedChanges } from '../base/topic-config.ts'
+import type { CatalogueCommand } from '../catalogue/catalogue-command.ts'
 import { type CatalogueProposals, changesNodes } from '../catalogue/catalogue-proposals.ts'
 import { unknownTopicError } from '../catalogue/unknown-topic.ts'
 import { type AvoidedNodes, NONE_AVOIDED } from '../placement/replica-load.ts'
+import type { CatalogueTopicEntry } from '../placement/topic-placement.ts'
 import type { NodeSurvey } from '../replicas/node-survey.ts'
+import { changeTexts, configTexts, ensuredTopic } from './ensured-topic.ts'
 import type { NodeRegistration } from './node-registration.ts'
 import type { LocalCatalogue } from './open-catalogue.ts'
 
@@ -18,6 +23,12 @@ interface CommandParts {
   readonly survey: Pick<NodeSurvey, 'avoided'>
 }
 
+interface TopicChange {
+  readonly changes: TopicChanges
+  readonly history: SettingsHistory | undefined
+  readonly avoided: AvoidedNodes
+}
+
 export class TopicCommands {
   readonly #parts: CommandParts
   #isStopped = false
@@ -26,16 +37,39 @@ export class TopicCommands {
     this.#parts = parts
   }
 
-  async create(request: CreateTopic): Promise<{ readonly topic: TopicInfo; readonly created: boolean }> {
+  async create(request: CreateTopic): Promise<CreatedTopic> {
     this.#mustLead()
     await this.#parts.registration.register()
     const { state } = this.#parts.catalogue.machine
+    const exists = state.topic(request.name) !== undefined
+    if (exists && request.ifNotExists) return this.#ensure(request)
     const { replication } = resolveConfig(request, state.memberNodes().length)
-    const avoided = state.topic(request.name) === undefined ? await this.#avoidedFor(replication) : NONE_AVOIDED
-    const ensured = await this.#parts.proposals.after(changesNodes, () => this.#create(request, avoided))
-    const retentionMs = request.config?.retentionMs
-    if (retentionMs === undefined || !decidesLiftedLimit(ensured.topic.config, retentionMs)) return ensured
-    return { topic: await this.alter(request.name, { retentionMs }), created: false }
+    const avoided = exists ? NONE_AVOIDED : await this.#avoidedFor(replication)
+    const result = await this.#parts.proposals.after(changesNodes, () => this.#create(request, avoided))
+    // Another caller may have created the topic meanwhile, with other settings.
+    if (!result.created && request.ifNotExists) return this.#ensure(request)
+    return { ...result, changed: [], presumedAltered: [] }
+  }
+
+  /** Puts the settings that a program names for an existing topic into effect. */
+  async #ensure({ name, config: named = {} }: CreateTopic): Promise<CreatedTopic> {
+    const { replication } = named
+    const changesReplicas = replication !== undefined && replication !== this.#entryOf(name).info.config.replication
+    const avoided = changesReplicas ? await this.#avoidedFor(replication) : NONE_AVOIDED
+    // A deposed leader must not answer from its own state.
+    await confirmLeader(this.#parts.catalogue.handle, 'the catalogue')
+    return this.#parts.proposals.after(conflictsWith(name), async () => {
+      const entry = this.#entryOf(name)
+      const { changes, history, changed, presumedAltered } = ensuredTopic(entry, named, this.#keepsHistories)
+      const outcome = { created: false, changed, presumedAltered }
+      if (history === undefined && Object.keys(changes).length === 0) return { ...outcome, topic: entry.info }
+      checkSettings(changes, this.#parts.catalogue.machine.state.memberNodes().length)
+      return { ...outcome, topic: await this.#change(entry.info, { changes, history, avoided }) }
+    })
+  }
+
+  get #keepsHistories(): boolean {
+    return this.#parts.proposals.level.allows(CreateTopicCommandSchema.field.history)
   }
 
   /** Asks the other nodes only if there is a choice among them. */
@@ -57,7 +91,15 @@ export class TopicCommands {
       : resolved
     const nodes = state.nodesFor(config.replication, avoided)
     const { name, ifNotExists } = request
-    const result = await this.#parts.proposals.propose({ type: 'createTopic', name, config, ifNotExists, nodes })
+    const history = this.#keepsHistories ? historyAtCreation(changeTexts(request.config ?? {})) : undefined
+    const result = await this.#parts.proposals.propose({
+      type: 'createTopic',
+      name,
+      config,
+      ifNotExists,
+      nodes,
+      history,
+    })
     if (result.type !== 'topic')
       throw new MillraceError('INTERNAL', `creating ${name} was answered with ${result.type}`)
     return { topic: result.topic, created: result.created }
@@ -67,18 +109,24 @@ export class TopicCommands {
     this.#mustLead()
     await this.#parts.registration.register()
     const addsReplicas = changes.partitions !== undefined || changes.replication !== undefined
-    const replication = changes.replication ?? this.#describe(name).config.replication
+    const replication = changes.replication ?? this.#entryOf(name).info.config.replication
     const avoided = addsReplicas ? await this.#avoidedFor(replication) : NONE_AVOIDED
-    return this.#parts.proposals.after(
-      earlier => changesNodes(earlier) || (earlier.type === 'alterTopic' && earlier.name === name),
-      () => this.#alter(name, changes, avoided),
-    )
+    return this.#parts.proposals.after(conflictsWith(name), () => this.#alter(name, changes, avoided))
   }
 
   async #alter(name: string, changes: TopicChanges, avoided: AvoidedNodes): Promise<TopicInfo> {
+    const { info, history: known } = this.#entryOf(name)
+    checkChanges(info, changes, this.#parts.catalogue.machine.state.memberNodes().length)
+    const next = changedConfig(info.config, storedChanges(info.config, changes))
+    const history = this.#keepsHistories
+      ? alteredHistory(known, configTexts(info.config), configTexts(next))
+      : undefined
+    return this.#change(info, { changes, history, avoided })
+  }
+
+  async #change(info: TopicInfo, { changes, history, avoided }: TopicChange): Promise<TopicInfo> {
     const { state } = this.#parts.catalogue.machine
-    const info = this.#describe(name)
-    checkChanges(info, changes, state.memberNodes().length)
+    const { name } = info
     const nodes = state.nodesFor(changes.replication ?? info.config.replication, avoided)
     const command = {
       type: 'alterTopic',
@@ -87,6 +135,7 @@ export class TopicCommands {
       changes: storedChanges(info.config, changes),
       nodes,
       avoided,
+      history,
     } as const
     const result = await this.#parts.proposals.propose(command)
     if (result.type !== 'topic')
@@ -103,10 +152,10 @@ export class TopicCommands {
     this.#isStopped = true
   }
 
-  #describe(name: string): TopicInfo {
+  #entryOf(name: string): CatalogueTopicEntry {
     const topic = this.#parts.catalogue.machine.state.topic(name)
     if (topic === undefined) throw unknownTopicError(name)
-    return topic.info
+    return topic
   }
 
   #mustLead(): void {
@@ -114,4 +163,9 @@ export class TopicCommands {
     if (this.#isStopped) throw new MillraceError('SHUTTING_DOWN', 'the node is stopping')
     if (!handle.leading) throw notLeading(handle, 'the catalogue')
   }
+}
+
+/** Selects the commands whose outcome a change of this topic must know. */
+function conflictsWith(name: string): (earlier: CatalogueCommand) => boolean {
+  return earlier => changesNodes(earlier) || (earlier.type === 'alterTopic' && earlier.name === name)
 }

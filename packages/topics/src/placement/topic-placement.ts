@@ -6,6 +6,7 @@
  * replica from them and not from the current ones.
  */
 import type { ReplicaPlace } from '@millrace/raft-node'
+import type { SettingsHistory } from '../base/settings-history.ts'
 import { grownReplication, type PartitionInfo, type TopicInfo } from '../base/topic-config.ts'
 import type { DesiredMembers } from './desired-members.ts'
 import { extended, movedTo, nextReplicaAfter, renewed, replaced, shortened, withoutNodes } from './desired-members.ts'
@@ -33,6 +34,8 @@ export interface CatalogueTopicEntry {
   readonly originalReplicas: ReadonlyMap<number, PartitionOrigin>
   /** The additions of partitions, oldest first. Below {@link JOBS_LEVEL} only the last one is kept. */
   readonly growths: readonly Growth[]
+  /** Absent while nobody has named or altered a setting since the feature level allows it. */
+  readonly history?: SettingsHistory
 }
 
 export function desiredMembersOf(

@@ -1,10 +1,17 @@
 /** Creates, changes and deletes topics, on the leader of the catalogue. */
 import { type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
-import { mayBeDefaultRetention, OMITTED_SETTINGS, validateTopicName } from '@millrace/record'
-import { configMessage, namedSettings } from '@millrace/topics'
+import {
+  assertSameSettings,
+  mayBeDefaultRetention,
+  OMITTED_SETTINGS,
+  topicSettings,
+  topicTexts,
+  validateTopicName,
+} from '@millrace/record'
+import { changeTexts, configMessage, namedSettings, type SettingsDecision } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { RequestOf } from '../cluster/call-options.ts'
-import type { HandledCall, Handler } from '../cluster/node-call.ts'
+import type { HandledCall, Handler, Run } from '../cluster/node-call.ts'
 import { announceChange } from './announce-change.ts'
 import { waitForLeaders } from './leader-wait.ts'
 import { awaitFeatureLevel } from './level-rise.ts'
@@ -46,11 +53,36 @@ export async function checkTopicSettings(
 /** How long the creation of a topic waits for its leaders. The topic exists either way. */
 const LEADERS_WAIT_MS = 2_000
 
-/** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, TOPIC_EXISTS, NO_LEADER */
+/** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, TOPIC_EXISTS, SETTINGS_DIFFER, NO_LEADER */
 export const createTopic: Handler<Calls['createTopic']> = async (context, { name, config, ifNotExists }) => {
-  const { topic, created } = await context.topics.create({ name, config: namedSettings(config), ifNotExists })
+  const result = await context.topics.create({ name, config: namedSettings(config), ifNotExists })
+  const { topic, created, changed } = result
+  logNamedSettings(context, { topic: name }, result)
   await waitForLeaders(context, topic, LEADERS_WAIT_MS)
-  return { topic: await described(context, name), created }
+  return { topic: await described(context, name), created, changed: [...changed], isCompared: true }
+}
+
+/** Compares the settings itself if the catalogue's leader is too old to do so. */
+export function withComparedSettings(create: Run<Calls['createTopic']>): Run<Calls['createTopic']> {
+  return async (context, request, call) => {
+    const answer = await create(context, request, call)
+    if (answer.created === true || answer.isCompared === true || !request.ifNotExists) return answer
+    const wanted = changeTexts(namedSettings(request.config))
+    assertSameSettings({ topic: request.name, wanted, current: topicTexts(topicSettings(answer.topic?.config ?? {})) })
+    return { ...answer, isCompared: true }
+  }
+}
+
+/** Logs what the settings that a program has named have changed, and what they have left unchanged. */
+export function logNamedSettings(
+  { log }: BrokerContext,
+  subject: { readonly topic: string; readonly group?: string },
+  { changed, presumedAltered }: Pick<SettingsDecision, 'changed' | 'presumedAltered'>,
+): void {
+  if (changed.length > 0) log.info({ ...subject, settings: changed }, 'a program has changed settings')
+  if (presumedAltered.length === 0) return
+  const message = 'a program names other values than the stored ones, which stay because an operator may have set them'
+  log.warn({ ...subject, settings: presumedAltered }, message)
 }
 
 /**

@@ -6,6 +6,7 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { ConsumeRequestSchema, type ConsumeResponse, SettledAs } from '@millrace/proto'
 import { appendErasure } from '@millrace/topics/testing'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import type { CallRights } from '../../access/call-rights.ts'
 import { HeldBytes } from '../../access/held-bytes.ts'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
 import { consumeStream } from './consume-stream.ts'
@@ -24,12 +25,11 @@ beforeEach(async () => {
   await cluster.opened(topic)
   await cluster.lead('jobs', 0, 1)
   await fetch(`${url}/v1/topics/jobs/records`, { method: 'POST', body: 'a' })
+  await fetch(`${url}/v1/topics/jobs/groups`, { method: 'POST', body: '{"group":"mail"}' })
   requests = new PassThrough({ objectMode: true })
   const caller = { type: 'anyone', isNode: false } as const
-  const call = {
-    access: { address: '', identity: '', caller, held: new HeldBytes(2 ** 28).of('member'), may: () => true },
-    forwarded: false,
-  }
+  const access = { address: '', identity: '', caller, held: new HeldBytes(2 ** 28).of('member'), may: () => true }
+  const call = { access: access as Partial<CallRights> as CallRights, forwarded: false }
   responses = consumeStream(context, requests, stop.signal, call)
   say({ topic: 'jobs', group: 'mail', member: 1n, joins: [{ partition: 0 }] })
   await hear(({ waiting }) => waiting)

@@ -73,12 +73,14 @@ export async function* consumeStream(
   const later = new LaterRequests(incoming)
   if (first.node !== 0 && first.node !== context.nodeId) {
     if (call.forwarded) throw new MillraceError('NOT_LEADER', `this is node ${context.nodeId}, not ${first.node}`)
+    // Only this node knows whether the caller may change settings.
+    if (first.groupId === 0n) await groupOf(context, await findTopic(context, first.topic, first.topicId), first, call)
     yield* later.answeredBy(forward(context, first, later, signal, call.access.held), call.access)
     later.throwIfRefused()
     return
   }
   const topic = await findTopic(context, first.topic, first.topicId)
-  const group = await groupOf(context, topic, first)
+  const group = await groupOf(context, topic, first, call)
   // Wait for memory indefinitely: if the stream timed out, the member's records would count as failed.
   const budget = new ReadBudget({
     held: call.access.held,
@@ -98,15 +100,16 @@ function endedEarly({ stopping, nodeId }: BrokerContext): MillraceError {
 }
 
 /**
- * Resolves the consumer group. It is created only if the member sends no group id, so a reconnect cannot recreate a
- * deleted group.
+ * Resolves the consumer group. The member's options count only if it sends no group id, so a reconnect neither
+ * recreates a deleted group nor changes settings.
  */
 async function groupOf(
   context: BrokerContext,
   topic: TopicInfo,
   { group: name, groupId, options }: ConsumeRequest,
+  { access }: MemberCall,
 ): Promise<ConsumerGroupInfo> {
-  if (groupId === 0n) return await ensureGroup(context, topic, name, options)
+  if (groupId === 0n) return await ensureGroup(context, topic, name, options, access)
   const find = () => context.topics.consumers.find(topic.id, name)
   // Consumer group ids only grow: if the local one is lower or missing, the local catalogue may be stale.
   if ((find()?.id ?? 0) < groupId) await catchUp(context)

@@ -8,16 +8,8 @@ import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { inAllReplicas } from '../contract/replica-bytes.ts'
 import { commitOffsets, committedOffsets } from './committed-offsets.ts'
-import {
-  alterGroup,
-  checkNewGroup,
-  checkSettings,
-  createdOnce,
-  createGroup,
-  deleteGroup,
-  type GroupCreation,
-  listGroups,
-} from './group-admin.ts'
+import { checkNewGroup, createdOnce, createGroup, type GroupCreation } from './create-group.ts'
+import { alterGroup, checkSettings, deleteGroup, listGroups } from './group-admin.ts'
 import { addGroupMetrics } from './group-metrics.ts'
 import { releaseParked, seekGroup, takeBack } from './group-moves.ts'
 import { describeGroup } from './group-view.ts'
@@ -36,7 +28,7 @@ import { finishTake, takeRecords } from './take/take-records.ts'
 declare module '../../core/cluster/broker-context.ts' {
   interface FeatureStates {
     readonly groups: {
-      /** Consumer group creations in flight on this node, by topic id and group name. */
+      /** CreateGroup calls in flight on this node, by group and named settings. */
       readonly creations: Map<string, GroupCreation>
       /** Forwarded TakeRecords calls in progress, by member id, so that FinishTake can end them. */
       readonly forwardedTakes: Map<number, AbortController>

@@ -1,25 +1,17 @@
-/** Creates, changes, deletes and lists consumer groups. Changes run on the leader of the catalogue. */
-import { create } from '@bufbuild/protobuf'
-import {
-  type GroupOptions,
-  GroupService,
-  ListOffsetsRequestSchema,
-  LogService,
-  Permission,
-  type StartPosition,
-} from '@millrace/proto'
-import { MillraceError, validateGroupName, validateNewGroupName } from '@millrace/record'
-import type { TopicInfo } from '@millrace/topics'
+/** Finds, changes, deletes and lists consumer groups. Changes run on the leader of the catalogue. */
+import { type GroupOptions, GroupService, Permission } from '@millrace/proto'
+import { MillraceError, validateGroupName } from '@millrace/record'
+import { alteredHistory, type TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import type { CallRights } from '../../access/call-rights.ts'
 import { announceChange } from '../../core/catalogue/announce-change.ts'
-import { awaitFeatureLevel } from '../../core/catalogue/level-rise.ts'
 import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { RequestOf } from '../../core/cluster/call-options.ts'
-import type { HandledCall, Handler, Run } from '../../core/cluster/node-call.ts'
-import { fromWirePosition } from '../../core/read/start-position.ts'
+import type { Handler } from '../../core/cluster/node-call.ts'
 import { checkLetterTarget } from './dead-letters.ts'
-import { changedSettings, GROUP_DEFAULTS, groupMessage, orderOf } from './group-message.ts'
+import { changedSettings, groupMessage, keepsHistories, settingTexts } from './group-message.ts'
+import { isUpToDate } from './named-settings.ts'
 
 type Calls = typeof GroupService.method
 
@@ -51,89 +43,40 @@ export async function findGroup(
 }
 
 /**
- * Returns a consumer group, creating it if necessary. A group created by Kafka clients stops being subject to expiry.
+ * Returns a consumer group after CreateGroup has run for it. A group created by Kafka clients stops being subject to
+ * expiry.
+ *
+ * @param access the caller that has named the options
+ * @throws MillraceError SETTINGS_DIFFER
  */
 export async function ensureGroup(
   context: BrokerContext,
   topic: TopicInfo,
   group: string,
   options: GroupOptions | undefined,
+  access?: CallRights,
 ): Promise<ConsumerGroupInfo> {
   const known = context.topics.consumers.find(topic.id, group)
-  if (known !== undefined && known.kafkaUseMs === undefined) return known
+  if (known !== undefined && isUpToDate(context, known, options)) return known
   const names = { topic: topic.name, group }
-  await context.call(GroupService.method.createGroup, { ...names, ...(options !== undefined && { options }) })
+  const caller = options && access && { access }
+  await context.call(GroupService.method.createGroup, { ...names, ...(options && { options }) }, caller)
   return (await findGroup(context, names)).group
-}
-
-/** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT; UNSUPPORTED naming the nodes to upgrade; NO_LEADER */
-export const createGroup: Handler<Calls['createGroup']> = async (
-  context,
-  { topic: topicName, group: name, options },
-) => {
-  const topic = await findTopic(context, topicName)
-  const { order = 0, start, settings } = options ?? {}
-  await checkLetterTarget(context, topic, settings)
-  const { group, created } = await context.topics.consumers.create({
-    topicId: topic.id,
-    name,
-    order: orderOf(order),
-    start: await startOffsets(context, topic, start),
-    ...changedSettings(orderOf(order), GROUP_DEFAULTS, settings),
-  })
-  return { group: groupMessage(topic, group), created }
-}
-
-/**
- * Checks a new consumer group's settings against the feature level: an older catalogue leader would drop unknown ones.
- */
-export async function checkNewGroup(
-  context: BrokerContext,
-  { options }: RequestOf<Calls['createGroup']>,
-  { signal }: HandledCall,
-): Promise<void> {
-  const settings = changedSettings(orderOf(options?.order ?? 0), GROUP_DEFAULTS, options?.settings)
-  await awaitFeatureLevel(context, signal)
-  context.topics.consumers.assertSupported(settings)
-}
-
-export type GroupCreation = ReturnType<Run<Calls['createGroup']>>
-
-/**
- * Skips CreateGroup if the consumer group exists and cannot expire, and coalesces concurrent creations, since workers
- * start together.
- *
- * @param create sends the request to the catalogue leader
- */
-export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['createGroup']> {
-  return async (context, request, call) => {
-    const topic = await findTopic(context, request.topic)
-    const known = context.topics.consumers.find(topic.id, request.group)
-    if (known === undefined) validateNewGroupName(request.group)
-    else if (known.kafkaUseMs === undefined) return { group: groupMessage(topic, known), created: false }
-    if (call.forwarded) return create(context, request, call)
-    const key = `${topic.id} ${request.group}`
-    const running = context.features.groups.creations
-    const other = running.get(key)
-    // Other callers may share this CreateGroup request, so the first caller's abort must not cancel it.
-    const creation = other ?? create(context, request, { ...call, signal: context.stopping })
-    if (other === undefined) running.set(key, creation)
-    try {
-      const answer = await creation
-      return other === undefined ? answer : { ...answer, created: false }
-    } finally {
-      if (running.get(key) === creation) running.delete(key)
-    }
-  }
 }
 
 /** Resolves when every reachable node has applied the consumer group's new settings. */
 export const alterGroup: Handler<Calls['alterGroup']> = async (context, request) => {
   const { topic, group } = await findGroup(context, request)
   await checkLetterTarget(context, topic, request.settings)
-  const changed = await context.topics.consumers.alter(group.id, settings =>
-    changedSettings(group.order, settings, request.settings),
-  )
+  const changed = await context.topics.consumers.alter(group.id, settings => {
+    const before = { ...group, ...settings }
+    const after = changedSettings(group.order, settings, request.settings)
+    if (!keepsHistories(context)) return after
+    return {
+      ...after,
+      history: alteredHistory(before.history, settingTexts(before), settingTexts({ ...before, ...after })),
+    }
+  })
   await announceChange(context, topic.name)
   return { group: groupMessage(topic, changed) }
 }
@@ -175,19 +118,4 @@ export const listGroups: Handler<Calls['listGroups']> = async (context, { topic:
 
 function compare(a: string, b: string): number {
   return a < b ? -1 : Number(a > b)
-}
-
-/** Resolves a start position to one offset per partition; empty for `earliest`. */
-async function startOffsets(
-  context: BrokerContext,
-  topic: TopicInfo,
-  start: StartPosition | undefined,
-): Promise<readonly number[]> {
-  const from = fromWirePosition(start)
-  if (from.type === 'earliest') return []
-  if (from.type === 'offset') return topic.partitions.map(() => from.offset)
-  const request = create(ListOffsetsRequestSchema, { topic: topic.name, topicId: BigInt(topic.id) })
-  if (from.type === 'time') request.time = BigInt(from.timeMs)
-  const { partitions } = await context.call(LogService.method.listOffsets, request)
-  return partitions.map(({ highWatermark, timeOffset }) => Number(timeOffset ?? highWatermark))
 }

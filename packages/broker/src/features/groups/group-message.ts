@@ -4,14 +4,26 @@ import {
   CONSUMER_ORDERS,
   type ConsumerGroup,
   ConsumerGroupSchema,
+  ConsumerGroupSettingsSchema,
   type ConsumerOrder,
   type DeadLetters,
   type GroupSettings as GroupSettingsMessage,
   orderName,
 } from '@millrace/proto'
-import { checkField, defaultsOf, type Field, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
-import type { TopicInfo } from '@millrace/topics'
+import {
+  checkField,
+  defaultsOf,
+  type Field,
+  fieldsIn,
+  GROUP_FIELDS,
+  groupTexts,
+  MillraceError,
+  numbersOf,
+  type SettingTexts,
+} from '@millrace/record'
+import { historyAtCreation, type SettingsHistory, type TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo, GroupSettings, ConsumerOrder as Order } from '@millrace/topics/consumers'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
 const NUMBERS = numbersOf(GROUP_FIELDS)
 
@@ -32,6 +44,20 @@ export function groupMessage(topic: TopicInfo, group: ConsumerGroupInfo): Consum
     order: CONSUMER_ORDERS[group.order],
     settings: { ...fieldsIn(NUMBERS, group), paused: group.isPaused, deadLetters: group.deadLetters ?? {} },
   })
+}
+
+export function settingTexts(group: ConsumerGroupInfo): SettingTexts {
+  return groupTexts({ ...group, paused: group.isPaused })
+}
+
+/** Whether the feature level allows storing who has set a consumer group's settings. */
+export function keepsHistories({ topics }: BrokerContext): boolean {
+  return topics.level.allows(ConsumerGroupSettingsSchema.field.history)
+}
+
+/** The field `history` of a new consumer group, if the feature level allows it. */
+export function firstHistory(context: BrokerContext, named: SettingTexts): { readonly history?: SettingsHistory } {
+  return keepsHistories(context) ? { history: historyAtCreation(named) } : {}
 }
 
 /** @throws MillraceError INVALID_ARGUMENT naming the setting */

@@ -8,7 +8,7 @@ import type { CallRights } from '../../access/call-rights.ts'
 const NAME_CHARACTERS_MAX = 256
 
 export interface MemberCall {
-  readonly access: Pick<CallRights, 'address' | 'identity' | 'caller' | 'held' | 'may'>
+  readonly access: CallRights
   /** Whether another node forwarded the call. */
   readonly forwarded: boolean
 }

@@ -2,6 +2,7 @@
 import { create } from '@bufbuild/protobuf'
 import { ConsumeRequestSchema, TakeRecordsRequestSchema } from '@millrace/proto'
 import { beforeEach, expect, test } from 'vitest'
+import type { CallRights } from '../../access/call-rights.ts'
 import { HeldBytes } from '../../access/held-bytes.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { startMemoryNodes } from '../../testing/memory-nodes.ts'
@@ -16,7 +17,7 @@ const access = {
   identity: '',
   caller: { type: 'anyone', isNode: false },
   may: () => true,
-} as const
+} as Partial<CallRights> as CallRights
 let context: BrokerContext
 
 beforeEach(async () => {

@@ -7,11 +7,9 @@ import {
   fieldsIn,
   GROUP_FIELDS,
   MillraceError,
-  otherValues,
   validateGroupName,
   validateTopicName,
 } from '@millrace/record'
-import { warnOnce } from '../../base/warning.ts'
 
 /** Where a newly created consumer group starts reading. */
 export type GroupStart = 'earliest' | 'latest' | { readonly time: number | Date }
@@ -24,7 +22,10 @@ export interface DeadLetters {
   readonly drop?: boolean | undefined
 }
 
-/** Settings of a consumer group. They apply when the group is created; change them later with `client.groups.alter`. */
+/**
+ * Settings of a consumer group. Those that a program names take effect, or the call fails with SETTINGS_DIFFER. A setting
+ * that an operator has altered keeps its value while the program names the same one as before.
+ */
 export interface GroupSettings {
   /** Number of failed attempts after which a record is parked. Default 10. */
   readonly attemptsMax?: number | undefined
@@ -47,7 +48,7 @@ export interface GroupSettings {
 export interface NewGroupOptions extends GroupSettings {
   /** Where the consumer group starts if this call creates it. Default `earliest`. */
   readonly start?: GroupStart | undefined
-  /** Which records are handled sequentially: those of one `key` (default), those of one `partition`, or `none`. */
+  /** Which records are handled sequentially: those of one `key` (default), those of one `partition`, or `none`. It cannot change. */
   readonly order?: 'key' | 'none' | 'partition' | undefined
 }
 
@@ -58,7 +59,8 @@ export interface NewGroupOptions extends GroupSettings {
 export function groupOptions(options: NewGroupOptions): MessageInitShape<typeof GroupOptionsSchema> {
   const { start = 'earliest', order = 'key' } = options
   checkField('order', GROUP_FIELDS.order, order)
-  return { order: CONSUMER_ORDERS[order], start: startPosition(start), settings: groupSettings(options) }
+  const namesOrder = options.order !== undefined
+  return { order: CONSUMER_ORDERS[order], namesOrder, start: startPosition(start), settings: groupSettings(options) }
 }
 
 export function groupSettings(options: GroupSettings & { readonly paused?: boolean | undefined }): WireSettings {
@@ -70,7 +72,7 @@ export function groupSettings(options: GroupSettings & { readonly paused?: boole
 
 type WireSettings = MessageInitShape<typeof GroupSettingsSchema>
 
-function wireLetters(letters: DeadLetters | null): { topic: string; drop: boolean } {
+export function wireLetters(letters: DeadLetters | null): { topic: string; drop: boolean } {
   if (letters === null) return { topic: '', drop: false }
   const { topic, drop = false } = letters
   if (typeof topic !== 'string' || typeof drop !== 'boolean')
@@ -78,23 +80,6 @@ function wireLetters(letters: DeadLetters | null): { topic: string; drop: boolea
   checkOptions('deadLetters', letters, ['topic', 'drop'])
   validateTopicName(topic)
   return { topic, drop }
-}
-
-function lettersText(letters: DeadLetters | null | undefined): string {
-  return letters ? `${letters.topic}${letters.drop ? ' with drop' : ''}` : 'none'
-}
-
-/** Warns about options that have no effect because the consumer group already exists with other settings. */
-export function warnOfOtherSettings(
-  found: Omit<NewGroupOptions, 'start'> & { readonly topic: string; readonly group: string },
-  options: NewGroupOptions,
-): void {
-  const [has, wanted] = [lettersText(found.deadLetters), lettersText(options.deadLetters)]
-  const letters = options.deadLetters === undefined || has === wanted ? [] : `deadLetters ${has}, not ${wanted}`
-  const others = [otherValues(GROUP_FIELDS, options, found) || [], letters].flat().join('; ')
-  if (others === '') return
-  const advice = 'Settings apply only at creation: groups.alter changes all but the order'
-  warnOnce(`consumer group ${found.group} of ${found.topic} has ${others}. ${advice}`)
 }
 
 const NAME_CHARACTERS_MAX = 256

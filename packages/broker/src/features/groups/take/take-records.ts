@@ -49,7 +49,12 @@ async function takeForClient(
   call: RoutedCall<Calls['takeRecords']>,
 ): Promise<readonly TakenRecord[]> {
   const take = async (): Promise<readonly TakenRecord[]> =>
-    takeAnywhere(context, { topic, group: await ensureGroup(context, topic, asked.group, asked.options) }, asked, call)
+    takeAnywhere(
+      context,
+      { topic, group: await ensureGroup(context, topic, asked.group, asked.options, call.access) },
+      asked,
+      call,
+    )
   try {
     return await take()
   } catch (error) {

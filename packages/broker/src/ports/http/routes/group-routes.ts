@@ -92,7 +92,7 @@ const createSchema = v.object({
   deadLetters,
 })
 
-/** Responds 201 if the consumer group was created, or 200 if it exists, in which case it is left unchanged. */
+/** Responds 201 if the consumer group was created, or 200 if it exists and the named settings count for it. */
 export async function createGroupRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response } = route
   parseQuery(query, [])
@@ -102,6 +102,7 @@ export async function createGroupRoute(route: RouteCall): Promise<void> {
   const options = {
     start: positionOf('start', body.start),
     order: CONSUMER_ORDERS[body.order ?? GROUP_FIELDS.order.fallback],
+    namesOrder: body.order !== undefined,
     settings: { ...fieldsIn(numbersOf(GROUP_FIELDS), body), ...definedOnly({ deadLetters: body.deadLetters }) },
   }
   const { group, created } = await call(groups.createGroup, { topic, group: groupName, options })

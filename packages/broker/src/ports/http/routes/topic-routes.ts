@@ -8,6 +8,7 @@ import {
   type TopicSettings,
   topicConfigJson,
   topicSettings,
+  withoutUnknownOffsets,
 } from '@millrace/record'
 import * as v from 'valibot'
 import { sendJson, warningsJson } from '../http-error.ts'
@@ -84,6 +85,7 @@ function topicJson({ name, id, config, partitions }: Topic): object {
   // Omit each partition's Raft group id, which only operator tools need.
   const shown = partitions.map(({ group: _, ...partition }) => ({
     ...plainFields(partition),
+    ...withoutUnknownOffsets(partition),
     ...(partition.compaction && { compaction: plainFields(partition.compaction) }),
   }))
   return { name, id: Number(id), config: topicSettings(config!), partitions: shown }

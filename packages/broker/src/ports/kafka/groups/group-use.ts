@@ -5,7 +5,7 @@
 import { KafkaError } from '@millrace/kafka'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { findTopic, knownTopic } from '../../../core/catalogue/topic-lookup.ts'
-import { GROUP_DEFAULTS } from '../../../features/groups/group-message.ts'
+import { firstHistory, GROUP_DEFAULTS } from '../../../features/groups/group-message.ts'
 import type { KafkaNode } from '../kafka-call.ts'
 import { KafkaRefusal } from '../kafka-error.ts'
 
@@ -21,7 +21,8 @@ export async function useGroup({ context, logWaiting }: KafkaNode, topic: string
   const known = consumers.find(topicId, name)
   if (known !== undefined) return await consumers.kafka.recordUse(known)
   try {
-    await consumers.create(consumers.kafka.expiring({ topicId, name, order: 'key', start: [], ...GROUP_DEFAULTS }))
+    const settings = { ...GROUP_DEFAULTS, ...firstHistory(context, {}) }
+    await consumers.create(consumers.kafka.expiring({ topicId, name, order: 'key', start: [], ...settings }))
   } catch (error) {
     const { code, message } = toMillraceError(error)
     // Log the reason, because an OffsetCommit response has no error message field.

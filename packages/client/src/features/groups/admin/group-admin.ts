@@ -8,13 +8,16 @@ import {
   type GroupPartition as WirePartition,
 } from '@millrace/proto'
 import {
+  assertSameSettings,
   checkNumber,
   checkOptions,
   defaultsOf,
   descriptionGap,
   fieldsIn,
   GROUP_FIELDS,
+  groupTexts,
   MillraceError,
+  namedGroupTexts,
   numbersOf,
   pageGap,
 } from '@millrace/record'
@@ -30,7 +33,7 @@ import {
   groupSettings,
   type NewGroupOptions,
   startPosition,
-  warnOfOtherSettings,
+  wireLetters,
 } from '../group-options.ts'
 import { type BlockedKey, blockedKey, type PauseOptions } from './blocked-keys.ts'
 import { type FoundRecord, followRecord, type RecordName } from './found-record.ts'
@@ -216,17 +219,18 @@ export class GroupAdmin {
   }
 
   /**
-   * Creates the consumer group unless it exists. An existing group is left unchanged, and a warning names any settings
-   * that differ. Waits up to `connectTimeoutMs` for a node to respond.
+   * Creates the consumer group unless it exists. In an existing group, the named settings take effect as they do
+   * with `consume`. Waits up to `connectTimeoutMs` for a node to respond.
    *
    * @returns whether the group was created
+   * @throws SETTINGS_DIFFER for another order, and for a change of what an operator has set without the permission `manage`
    */
   async ensure(topic: string, group: string, options: NewGroupOptions & CallOptions = {}): Promise<boolean> {
     checkOptions('groups.ensure()', options, ['start', 'order', ...SETTINGS, 'signal'])
     const request = { topic, group: checkGroup(group), options: groupOptions(options) }
     const answer = await this.#directory.ensure(({ groups }, call) => groups.createGroup(request, call), options.signal)
     if (answer.created) checkKnown(options, answer.group)
-    else compareWithExisting(present(answer.group), options)
+    else if (!answer.isCompared) compareWithExisting(present(answer.group), options)
     return answer.created
   }
 
@@ -661,12 +665,19 @@ function seekPosition(to: GroupStart | { readonly offset: number }): { position:
 }
 
 /**
- * Warns if a group that exists has other settings.
- * @throws UNSUPPORTED if the options ask for dead letters and the node knows none, since jobs would then fail unnoticed
+ * Compares the settings for a node that is too old to do so.
+ * @throws SETTINGS_DIFFER; UNSUPPORTED if the options ask for dead letters and the node knows none
  */
-export function compareWithExisting(group: WireGroup, options: NewGroupOptions): void {
-  checkKnown({ deadLetters: options.deadLetters }, group)
-  warnOfOtherSettings(described(group), options)
+export function compareWithExisting(existing: WireGroup, options: NewGroupOptions): void {
+  checkKnown({ deadLetters: options.deadLetters }, existing)
+  const { topic, group, ...settings } = described(existing)
+  const deadLetters = options.deadLetters === undefined ? undefined : wireLetters(options.deadLetters)
+  assertSameSettings({
+    topic,
+    group,
+    wanted: namedGroupTexts({ ...options, deadLetters }),
+    current: groupTexts(settings),
+  })
 }
 
 /** @throws UNSUPPORTED if an older node ignored one of the settings */

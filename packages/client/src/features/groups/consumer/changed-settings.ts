@@ -1,5 +1,5 @@
-/** Warns if a member's options differ from the settings of the consumer group that it has joined. */
-import { fieldsIn, GROUP_FIELDS } from '@millrace/record'
+/** Compares a member's settings with those of its group during an upgrade, when the node that it joined may not have. */
+import { fieldsIn, GROUP_FIELDS, NAMED_SETTINGS_LEVEL } from '@millrace/record'
 import type { ClusterDirectory } from '../../../cluster/cluster-directory.ts'
 import { compareWithExisting } from '../admin/group-admin.ts'
 import type { NewGroupOptions } from '../group-options.ts'
@@ -11,8 +11,13 @@ export async function compareSettings(
   options: NewGroupOptions,
 ): Promise<void> {
   if (Object.keys(fieldsIn(GROUP_FIELDS, options)).length === 0 && options.deadLetters === undefined) return
-  // The member is already running, so a failed request is ignored.
-  const answer = await directory.call(({ groups }, call) => groups.listGroups({ topic }, call)).catch(() => undefined)
+  const isComparedByNodes = (): boolean => (directory.known(topic)?.featureLevel ?? 0) >= NAMED_SETTINGS_LEVEL
+  if (isComparedByNodes()) return
+  // The member is already running, so a failed request is ignored. The cached feature level may be outdated.
+  const answer = await directory
+    .current(topic)
+    .then(() => directory.call(({ groups }, call) => groups.listGroups({ topic }, call)))
+    .catch(() => undefined)
   const found = answer?.groups.find(one => one.group === group)
-  if (found !== undefined) compareWithExisting(found, options)
+  if (found !== undefined && !isComparedByNodes()) compareWithExisting(found, options)
 }
