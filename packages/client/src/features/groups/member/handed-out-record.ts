@@ -20,6 +20,8 @@ export class HandedOutRecord extends HeldRecord {
   isLastAttempt: boolean | undefined = undefined
   /** Whether the record may count towards its group's `keyConcurrency`. */
   isKeyLimited = false
+  /** For a record that a lost member was handling, how many more such losses park it. */
+  crashesLeft: number | undefined = undefined
   /** Whether the leader has parked the record. */
   isParked = false
   /** Settles the record when its handler times out. */

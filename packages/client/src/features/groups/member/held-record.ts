@@ -22,6 +22,8 @@ export interface SettleDetails {
   readonly putOffKey?: Uint8Array
   /** Whether that key is paused instead, until it is resumed. */
   readonly isPause?: boolean
+  /** Whether no handler has started the returned record. */
+  readonly isUnstarted?: boolean
   /** The results of an acknowledged record. */
   readonly results?: SettledResults
 }

@@ -134,6 +134,13 @@ export class NodeLink {
     this.#sendSoon()
   }
 
+  /** Tells the node that a crash of this process must not park the record. */
+  excuse(partition: number, { fence, offset }: HeldRecord): void {
+    const offsets = encodeOffsets([offset])
+    this.#next.accompanied.push(create(BegunRecordsSchema, { partition, fence: BigInt(fence), offsets }))
+    this.#sendSoon()
+  }
+
   settle(partition: number, record: SettledRecord): void {
     const { fence, offset, outcome, details } = record
     if (details?.results !== undefined) {
@@ -159,6 +166,7 @@ export class NodeLink {
       const sent = {
         error,
         holdsKey: putOffKey !== undefined,
+        unstarted: details?.isUnstarted === true,
         ...(delayMs !== undefined && { delayMs: Math.round(delayMs) }),
       }
       this.#next.settlements.push(settlement(partition, fence, [offset], outcome, sent))
