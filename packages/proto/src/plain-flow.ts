@@ -89,6 +89,11 @@ export interface Flow {
   readonly endTime: number | undefined
   /** Inner flows that wait, at most ten for each partition. Only `flows.get` lists them. Absent if there are none. */
   readonly innerFlows?: readonly { readonly topic: string; readonly id: string }[]
+  /**
+   * The number of unfinished jobs that continue after the flow was cancelled or finished early. `cancel` with `jobs` ends
+   * them. Absent if there are none.
+   */
+  readonly openJobs?: number
 }
 
 /** The counts of a flow when it finished. Its last record has them as JSON in the header {@link FLOW_HEADER}. */
@@ -128,6 +133,7 @@ export function plainFlow(flow: WireFlow): Omit<Flow, 'state'> & { readonly stat
     startTime: Number(flow.startTime) || undefined,
     endTime: Number(flow.endTime) || undefined,
     ...(flow.innerFlows.length > 0 && { innerFlows: flow.innerFlows.map(({ topic, id }) => ({ topic, id })) }),
+    ...(flow.openJobs > 0n && { openJobs: Number(flow.openJobs) }),
   }
 }
 

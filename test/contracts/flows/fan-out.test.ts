@@ -197,13 +197,13 @@ test('a result for an unrelated flow counts as a job of the caller, and only its
   await expect.poll(() => client.flows.get(OUTER)).toMatchObject({ state: 'finished', after: [{ done: 1 }] })
 })
 
-test.for(['replaced', 'replaced by schedule', 'of an ended flow', 'with another key'])(
+test.for(['replaced', 'replaced by schedule', 'of a cancelled flow', 'with another key'])(
   'a last record that is %s counts as cancelled in its outer flow',
   async how => {
     const { client, topic, last, row, schedule, work } = await start()
     const scheduleInner = (key?: string) =>
       topic('merges').schedule({ id: 'a', key, value: '', after: { group: 'rows', jobs: 1 } })
-    if (how === 'of an ended flow') await client.flows.finish(await scheduleInner())
+    if (how === 'of a cancelled flow') await client.flows.cancel(await scheduleInner(), { jobs: true })
     if (how === 'with another key') await scheduleInner('other')
     await schedule(1)
     work('files', () => [last('a', OUTER), ...(how === 'replaced' ? [last('a')] : []), row('row', INNER)])
@@ -238,9 +238,9 @@ test('no job of an inner flow runs whose last record was in transit while the ou
 })
 
 test('the results of a late job do not name its flow, but keep the names of others', async () => {
-  const { client, topics, topic, row, work } = await start()
+  const { topics, topic, row, work } = await start()
   await topic('files').append({ value: 'late', partOf: INNER })
-  await client.flows.finish(await topic('merges').schedule({ id: 'a', value: '', after: { group: 'files', jobs: 1 } }))
+  await topic('merges').schedule({ id: 'a', value: '', after: { group: 'files', done: 0 } })
   const tracked = (name: Name) => topics.partition(name, 0)!.results.receivers()
   await expect.poll(() => tracked('files')).toEqual([])
   vi.spyOn(topics.peers, 'reportJobs').mockRejectedValue(DOWN)
@@ -252,8 +252,8 @@ test('the results of a late job do not name its flow, but keep the names of othe
   expect(values).toEqual(['own', 'other'])
 })
 
-test('cancelling the jobs fails once a flow has ended and left some, and a successful call can be repeated', async () => {
-  const { client, topic, work } = await start()
+test('below level 23, the jobs that a flow has left cannot be cancelled, and a successful call can be repeated', async () => {
+  const { client, topic, work } = await start(22)
   const flow = (id: string, jobs: number) =>
     topic('reports').schedule({ id, value: '', after: { group: 'rows', jobs } })
   const withJobs = (name: FlowName) => client.flows.cancel(name, { jobs: true })

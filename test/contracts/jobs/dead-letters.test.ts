@@ -133,13 +133,10 @@ test('a letter without a key goes to the partition of its job, modulo the count'
   await expect.poll(() => recordsOf('plain')).toMatchObject([{ partition: 1, value: 'three' }])
 })
 
-test('a dropped job no longer holds up its flow', async () => {
+test('a letter is no job of the flow of its record', async () => {
   await work(DROP).ready
   await jobs.append({ key: 'a', value: 'pay', partOf: { topic: 'plain', id: 'f' } })
-  const after = { topic: 'jobs', group: 'g', jobs: 1 }
-  await client.topic('plain', { value: text }).schedule({ id: 'f', value: 'end', after })
-  await expect.poll(async () => (await recordsOf('plain'))[0]?.flow?.after).toMatchObject([{ dropped: 1 }])
-  expect(await letters()).toMatchObject([{ value: 'pay', partOf: undefined }])
+  await expect.poll(letters).toMatchObject([{ value: 'pay', partOf: undefined }])
 })
 
 test('a wrong target is refused, and changes nothing', async () => {

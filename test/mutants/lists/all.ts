@@ -11,6 +11,7 @@ import { CONSUMERS } from './consumers.ts'
 import { DEAD_LETTERS } from './dead-letters.ts'
 import { DRAWN } from './drawn.ts'
 import { ELECTION } from './election.ts'
+import { ENDED_FLOWS } from './ended-flows.ts'
 import { FAN_OUT } from './fan-out.ts'
 import { FLOW_IDS } from './flow-ids.ts'
 import { FLOWS } from './flows.ts'
@@ -67,6 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOB_ENDS,
   ...FLOWS,
   ...FLOW_IDS,
+  ...ENDED_FLOWS,
   ...FAN_OUT,
   ...RESULT_SIZES,
   ...CHANGES,

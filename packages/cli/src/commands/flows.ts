@@ -5,7 +5,7 @@ import { MillraceError } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
-import { flowLines, flowListLines, type GroupsByTopic } from '../reports/flow-report.ts'
+import { flowLines, flowListLines, type GroupsByTopic, openJobLines } from '../reports/flow-report.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { printable } from '../terminal/printable.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -50,7 +50,8 @@ export function flowsCommand(terminal: Terminal): Command {
           const { jobs = false } = flags
           const flow = await onFlow(flags, { topic, id }, ({ flows }, name) => flows.cancel(name, { jobs }))
           const effect = `its last record is discarded, and its jobs ${jobs ? 'are cancelled' : 'continue'}`
-          reportEnd(terminal, flags, flow, 'cancelled', effect)
+          if (!jobs || flow.hasEndedNow || flags.json === true) reportEnd(terminal, flags, flow, 'cancelled', effect)
+          else reportLateCancel(terminal, flow)
         }),
     )
     .addCommand(
@@ -103,6 +104,15 @@ function reportEnd(terminal: Terminal, { json }: JsonFlags, flow: EndedFlow, wan
   terminal.note(
     flow.hasEndedNow ? `flow ${name} is ${wanted}: ${effect}` : `flow ${name} was ${wanted} before, and stays as it is`,
   )
+  for (const line of openJobLines(flow)) terminal.note(line)
+}
+
+/** @throws CliError if the flow has released its last record */
+function reportLateCancel(terminal: Terminal, { id, state, after }: EndedFlow): void {
+  const name = printable(id)
+  const wasEarly = after.some(({ ended, needed }) => ended < needed)
+  if (state === 'cancelled') terminal.note(`flow ${name} was cancelled before, and its jobs are cancelled`)
+  else throw new CliError(`flow ${name} was ${state} before, and stays so${wasEarly ? '; its jobs are cancelled' : ''}`)
 }
 
 /** @throws CliError if the flow is unknown */

@@ -247,16 +247,20 @@ describe('flows', () => {
     await eventually(() => valuesOf('reports')).toEqual(['imported'])
   })
 
-  test('describe names the inner flows that wait, and cancel --jobs fails after a cancel without them', async () => {
+  test('describe names the inner flows that wait, and cancel --jobs works after a cancel without them', async () => {
     await createTopic(1, 'nested')
     await append('whole', 'nested', '--id', 'outer', '--after', 'mail:jobs=1')
     await append('part', 'nested', '--id', 'file 1', '--after', 'store:jobs=1', '--part-of', 'nested/outer')
     expect(await describeFlow('nested', 'outer')).toMatch(/^Waiting inner flows.*\n {2}nested 'file 1'$/m)
     expect((await run('flows', 'cancel', 'nested', 'file 1')).exitCode).toBe(0)
     expect(await run('flows', 'cancel', 'nested', 'file 1', '--jobs')).toMatchObject({
-      exitCode: 2,
-      stderr: expect.stringContaining('was cancelled without them'),
+      exitCode: 0,
+      stderr: expect.stringContaining('was cancelled before, and its jobs are cancelled'),
     })
+    await append('row', 'nested', '--part-of', 'nested/outer')
+    await eventually(() => describeFlow('nested', 'outer')).toContain('1 waiting or being handled')
+    const { stderr } = await run('flows', 'cancel', 'nested', 'outer')
+    expect(stderr).toContain('Still open: 1 job. To cancel: millrace flows cancel nested outer --jobs')
   })
 
   test('with --on-parked count, a parked job shows as failed and is not missing', async () => {

@@ -42,6 +42,7 @@ export function flowLines(flow: Flow, known: GroupsByTopic): readonly string[] {
     missingLines(flow, known),
     callerLines(flow),
     innerFlowLines(flow),
+    openJobLines(flow),
   ]
   return parts.filter(lines => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ['', ...lines]))
 }
@@ -72,6 +73,13 @@ function callerLines({ topic, id, after }: Flow): readonly string[] {
     'Jobs that its own jobs or its inner flows add through ack do not count for that.',
     `If none will follow, this releases the last record now: millrace flows finish ${topic} ${shellWord(id)}`,
   ]
+}
+
+/** Says how many jobs continue although their flow has ended, and how to end them. */
+export function openJobLines({ topic, id, openJobs }: Flow): readonly string[] {
+  if (openJobs === undefined) return []
+  const command = `millrace flows cancel ${topic} ${shellWord(id)} --jobs`
+  return [`Still open: ${formatCounted(openJobs, 'job')}. To cancel: ${command}`]
 }
 
 function innerFlowLines({ innerFlows = [] }: Flow): readonly string[] {

@@ -14,7 +14,7 @@ export interface Processable<T, K> {
   /** Absorbs a handler's error so that the pipeline continues. If absent, the error ends the pipeline. */
   fail?(error: unknown): void
   /** Gives back a record for which no handler has started. */
-  release?(options: { readonly delayMs: number }): unknown
+  release?(): unknown
 }
 
 /**

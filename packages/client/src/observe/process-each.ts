@@ -127,7 +127,7 @@ export function processEach<T, K>(
         over.abort()
         for (const { delivery } of waiting.splice(0)) {
           workLeft.get(delivery.signal)?.()
-          delivery.release?.({ delayMs: 0 })
+          delivery.release?.()
         }
       }
     })

@@ -48,6 +48,28 @@ export function CancelDialog({ topic, id, onClose }: EndProps): VNode {
   )
 }
 
+/** Cancels the jobs that a flow has left when it ended. */
+export function CancelJobsDialog({ topic, id, onClose }: EndProps): VNode {
+  return (
+    <FormDialog
+      title={`Cancel the jobs of ${oneLine(id)}`}
+      action="Cancel the jobs"
+      isDangerous
+      command={['flows', 'cancel', topic, id, '--jobs']}
+      onSubmit={() => cancelJobsOf(topic, id)}
+      onClose={onClose}
+    >
+      <p>The jobs that have not ended are cancelled, and so are the flow's inner flows.</p>
+    </FormDialog>
+  )
+}
+
+/** @throws CallError if the flow was forgotten while the dialog was open */
+async function cancelJobsOf(topic: string, id: string): Promise<void> {
+  const { flow } = await call('FlowService', 'endFlow', { topic, id, cancelJobs: true })
+  if (flow === undefined) throw new CallError('', 'Nothing was changed: there is no such flow.')
+}
+
 /**
  * @throws CallError if the flow is not in the requested state afterwards, as when it ended while the dialog was open
  */

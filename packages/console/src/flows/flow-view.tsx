@@ -11,7 +11,7 @@ import { Button } from '../parts/button.tsx'
 import { Heads } from '../parts/heads.tsx'
 import type { Missing } from '../parts/session.tsx'
 import { Freshness } from '../parts/sheet.tsx'
-import { CancelDialog, FinishDialog } from './end-dialogs.tsx'
+import { CancelDialog, CancelJobsDialog, FinishDialog } from './end-dialogs.tsx'
 import {
   type Flow,
   goalOf,
@@ -40,12 +40,13 @@ interface FlowViewProps {
 
 export function FlowView({ topic, id, missing }: FlowViewProps): VNode {
   const polled = usePoll(signal => call('FlowService', 'describeFlow', { topic, id }, signal), `${topic}/${id}`)
-  const [dialog, setDialog] = useState<'cancel' | 'finish'>()
+  const [dialog, setDialog] = useState<'cancel' | 'cancelJobs' | 'finish'>()
   const flow = polled.data?.flow
   const close = (): void => {
     setDialog(undefined)
     polled.reload()
   }
+  const openJobs = Number(flow?.openJobs ?? 0)
   const needsRecord = flow?.state === STATES.unscheduled.wire ? 'its last record is not scheduled' : undefined
   return (
     <section class="sheet flow" aria-label="Flow">
@@ -62,6 +63,14 @@ export function FlowView({ topic, id, missing }: FlowViewProps): VNode {
             </Button>
           </div>
         )}
+        {openJobs > 0 && (
+          <div class="end">
+            <span class="warn">Still open: {counted(openJobs, 'job')}</span>
+            <Button kind="danger" missing={missing('append')} onClick={() => setDialog('cancelJobs')}>
+              Cancel the jobs…
+            </Button>
+          </div>
+        )}
       </div>
       <Freshness {...polled} />
       {polled.data !== undefined && (
@@ -74,6 +83,7 @@ export function FlowView({ topic, id, missing }: FlowViewProps): VNode {
       ))}
       {dialog === 'finish' && <FinishDialog topic={topic} id={id} onClose={close} />}
       {dialog === 'cancel' && <CancelDialog topic={topic} id={id} onClose={close} />}
+      {dialog === 'cancelJobs' && <CancelJobsDialog topic={topic} id={id} onClose={close} />}
     </section>
   )
 }

@@ -171,6 +171,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     cancel_groups: 16,
     rights: 16,
     until_time: 16,
+    keeps_open: 23,
+    awaited_groups: 23,
+    restarts_after: 23,
   },
   'millrace.v1alpha1.ClosedFlows': {
     topic: 16,
@@ -353,6 +356,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     notified: 16,
     cancelled_by: 16,
     summary: 16,
+    keeps_jobs: 23,
   },
   'millrace.v1alpha1.FlowEnds': {
     ends: 12,
@@ -371,6 +375,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     partition: 17,
     sender: 21,
     outer: 21,
+    keeps_jobs: 23,
   },
   'millrace.v1alpha1.FlowState': {
     FLOW_STATE_UNSPECIFIED: 12,

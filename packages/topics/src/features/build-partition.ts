@@ -4,6 +4,7 @@
  *
  * A part uses only the parts that are built before it. These calls go the other way, and all are connected here:
  * - Any part may append, and an append calls the {@link AppendListeners}.
+ * - Consumer groups ask the flows which jobs may run, and which may be dropped.
  * - The core's events reach the streams and the key index, in `onEvent`.
  * - The machine is older than its partition. It is given the key index, which follows its records, and the compactor,
  *   which guards its snapshots.
@@ -30,6 +31,7 @@ import { ErasureHost } from './erasure/erasure-host.ts'
 import type { Purger } from './erasure/purger.ts'
 import type { Partition } from './full-partition.ts'
 import type { ConsumerGroups } from './groups/leader/consumer-groups.ts'
+import type { JobFlows } from './groups/leader/job-scopes.ts'
 import type { OtherPartitions } from './ids/identified-appends.ts'
 import { PartitionIds } from './ids/partition-ids.ts'
 import type { SiblingKeys } from './keys/condition-bases.ts'
@@ -116,7 +118,8 @@ export function buildPartition(options: PartitionOptions, node: NodeHosts): Host
     staleTopicsRefusal: () => results.staleTopicsRefusal(),
   })
   const { core, catalogue, append, takeMemory, losses, keys, streams } = storage
-  const groups = node.consumers.open(core, { catalogue, scopes: node.results.scopesOf(core, takeMemory) })
+  const scopes = node.results.scopesOf(core, takeMemory, (): JobFlows => results)
+  const groups = node.consumers.open(core, { catalogue, scopes })
   const schedules = node.schedules.open(core, { append, takeMemory, groups })
   const results = node.results.open(core, { append, takeMemory, catalogue, groups })
   const erasures = new ErasureHost(

@@ -247,7 +247,7 @@ export class NodeFeatures implements ReplicaFactory<HostedPartition> {
     }
     // Commit pending failures before advancing the clock, because a record's retry backoff starts at that commit.
     await Promise.all(consumers.hosts().map(host => host.allCommitted()))
-    await results.reportAll(AbortSignal.any([signal, AbortSignal.timeout(RESULTS_WAIT_MS)]))
+    await results.reportAll(ms, AbortSignal.any([signal, AbortSignal.timeout(RESULTS_WAIT_MS)]))
     let leftMs = ms
     for (;;) {
       await schedules.allReleased()

@@ -62,6 +62,7 @@ export const RESULTS: BrokerFeature<'results'> = {
       'CloseJobsRequest.expiring': 1_000,
       'ClosedFlows.flows': 1_000,
       'ClosedFlow.cancelGroups': 10_000,
+      'ClosedFlow.awaitedGroups': 10_000,
       'ClosedFlow.rights': 4_096,
     },
     longTexts: {},

@@ -100,12 +100,13 @@ export class Flows {
   }
 
   /**
-   * Cancels a flow, so that its last record is never released. A flow that has already ended is unchanged.
+   * Cancels a flow, so that its last record is never released. A flow that has already ended keeps its state, but `jobs`
+   * still cancels the jobs that an earlier `cancel` or `finish` has left.
    *
    * @returns undefined if the flow is unknown
-   * @throws MillraceError UNKNOWN_TOPIC; INVALID_ARGUMENT, also with `jobs` if the flow was cancelled without them, or
-   * `finish` has ended it while some could still run; APPEND_TIMEOUT with outcome `unknown` if a partition with jobs
-   * does not respond, in which case the cluster keeps cancelling them
+   * @throws MillraceError UNKNOWN_TOPIC; INVALID_ARGUMENT, also with `jobs` if the flow has had no last record;
+   * APPEND_TIMEOUT with outcome `unknown` if a partition with jobs does not respond, in which case the cluster keeps
+   * cancelling them
    */
   async cancel(flow: FlowName, options: CancelFlowOptions = {}): Promise<EndedFlow | undefined> {
     checkOptions('flows.cancel()', options, ['jobs', 'signal'])

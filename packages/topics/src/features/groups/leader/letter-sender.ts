@@ -4,6 +4,8 @@
  * The letter follows the parking: this host searches the replicated state for parked records without a letter, so it
  * serves every way of parking, and keeps nothing that a later leader needs. See apply-letters.ts for why no parking gets two.
  * One read or one entry is in flight at a time, and no hand-out waits for either.
+ *
+ * A dropped job would count as ended in its flow. So such a job stays parked after its letter, until its flow has ended.
  */
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import { invariants, MillraceError } from '@millrace/record'
@@ -15,8 +17,10 @@ import type { TakeLetters } from '../changes/changes-in-flight.ts'
 import { type Draft, LetterReader, type Parking } from '../letters/letter-reader.ts'
 import { targetProblem } from '../letters/letter-record.ts'
 import type { GroupsReplica } from '../reads/groups-replica.ts'
+import { LATE_DROP_LEVEL } from '../state/apply-letters.ts'
 import type { Letter } from '../state/consumer-change.ts'
-import { lacksLetter } from '../state/listed-records.ts'
+import { type ListedRecord, lacksLetter } from '../state/listed-records.ts'
+import type { JobScopes } from './job-scopes.ts'
 
 export interface LetterSenderOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>
@@ -26,6 +30,7 @@ export interface LetterSenderOptions {
   readonly topicOf: (name: string) => TopicInfo | undefined
   /** Resolves when the letters are applied. */
   readonly commit: (group: ConsumerGroupInfo, letters: TakeLetters) => Promise<void>
+  readonly scopes: Pick<JobScopes, 'flows'>
   readonly hasSpace: () => boolean
   readonly hasOutboxCapacity?: () => boolean
   readonly areOutboxesCrowded?: (() => boolean) | undefined
@@ -51,6 +56,8 @@ export class LetterSender {
   readonly #reader: LetterReader
   /** By consumer group. */
   #obstacles = new Map<number, { readonly reason: string; readonly sinceMs: number }>()
+  /** Parkings that have had their letter, and that no end of a flow drops. */
+  readonly #staying = new WeakSet<ListedRecord>()
   #inFlight: readonly Draft[] = []
   #isRunning = false
   #isWoken = false
@@ -64,9 +71,9 @@ export class LetterSender {
     options.catalogue.observe(() => this.wake())
   }
 
-  /** Whether each parked record has its letter in the outbox, unless an obstacle holds the group's letters. */
+  /** Whether no letter and no drop is due, unless an obstacle holds the group's letters. */
   get isIdle(): boolean {
-    return this.#senders().every(({ id }) => this.#obstacles.has(id) || this.#parkings(id).length === 0)
+    return this.#senders().every(group => this.#obstacles.has(group.id) || this.#due(group).length === 0)
   }
 
   /**
@@ -79,7 +86,7 @@ export class LetterSender {
     return this.#inFlight.some(isErased) || results.letters.targetOfErased(erasures) !== undefined
   }
 
-  /** Must be called when records were parked, or the catalogue has changed. */
+  /** Must be called when records were parked, flows have ended, or the catalogue has changed. */
   wake(): void {
     if (this.#obstacles.size > 0 || this.#senders().length > 0) this.#schedule.soon()
   }
@@ -121,6 +128,28 @@ export class LetterSender {
     return parkings
   }
 
+  /** The parkings that have had their letter, and that may have been kept only for a flow. */
+  #undropped({ id, deadLetters }: ConsumerGroupInfo): Parking[] {
+    const { machine, level } = this.#replica
+    const parkings: Parking[] = []
+    if (deadLetters?.drop !== true || level.current < LATE_DROP_LEVEL) return parkings
+    for (const entry of machine.consumers.get(id)?.listed ?? []) {
+      const [, listed] = entry
+      if (listed.dueMs === undefined && listed.hasLetter === true && !this.#staying.has(listed)) parkings.push(entry)
+    }
+    return parkings
+  }
+
+  /** The parkings that need a letter, or may have to be dropped now. */
+  #due(group: ConsumerGroupInfo): Parking[] {
+    const afterFlows = this.#undropped(group).filter(([offset]) => !this.#isAwaited(offset))
+    return [...this.#parkings(group.id), ...afterFlows]
+  }
+
+  #isAwaited(offset: number): boolean {
+    return this.#options.scopes.flows?.isAwaited(offset) === true
+  }
+
   /** Gives each consumer group one entry, and schedules the next round. */
   async #run(): Promise<void> {
     this.#isWoken = this.#isRunning
@@ -130,9 +159,12 @@ export class LetterSender {
     const { clock } = this.#options
     const obstacles = new Map<number, { reason: string; sinceMs: number }>()
     let delayMs = Number.POSITIVE_INFINITY
-    for (const { id } of this.#senders()) {
+    for (const group of this.#senders()) {
+      const { id } = group
       const { reason, hasMore } = await this.#send(id).catch((error: unknown) => this.#failed(id, error))
       if (hasMore) delayMs = 0
+      // A partition also forgets flows that have expired, or whose topic was deleted.
+      else if (this.#undropped(group).length > 0) delayMs = Math.min(delayMs, LASTING_RETRY_MS)
       if (reason === undefined) continue
       const sinceMs = this.#obstacles.get(id)?.sinceMs ?? clock.monotonicMs()
       obstacles.set(id, { reason, sinceMs })
@@ -150,7 +182,7 @@ export class LetterSender {
     const { catalogue, topicOf, hasSpace, hasOutboxCapacity, areOutboxesCrowded, commit } = this.#options
     // The settings may have changed while the letters of other groups were sent.
     const group = this.#senders().find(one => one.id === id)
-    const parkings = this.#parkings(id)
+    const parkings = group === undefined ? [] : this.#due(group)
     if (group === undefined || parkings.length === 0) return {}
     const { topic: name, drop } = group.deadLetters!
     const target = topicOf(name)
@@ -178,11 +210,17 @@ export class LetterSender {
   }
 
   /** Runs in the turn that proposes the letter. The purge of a later erasure waits for {@link holdsErased}. */
-  #letterOf(group: number, { parking: [offset, listed], key, records }: Draft, drop: boolean): Letter | undefined {
+  #letterOf(group: number, draft: Draft, drop: boolean): Letter | undefined {
+    const [offset, listed] = draft.parking
     const { consumers, erasures } = this.#replica.machine
     if (consumers.get(group)?.listed.get(offset) !== listed) return undefined
-    const isErased = offset < erasures.erasedBelow(key)
-    return { offset, parkedMs: listed.parkedMs ?? 0, records: isErased ? undefined : records, drop }
+    const parkedMs = listed.parkedMs ?? 0
+    const records = offset < erasures.erasedBelow(draft.key) ? undefined : draft.records
+    const mayDrop = drop && records !== undefined && !this.#isAwaited(offset)
+    if (lacksLetter(listed)) return { offset, parkedMs, records, drop: mayDrop }
+    if (mayDrop && draft.hasFlow === true) return { offset, parkedMs, records: undefined, drop }
+    this.#staying.add(listed)
+    return undefined
   }
 
   #failed(group: number, error: unknown): SendResult {

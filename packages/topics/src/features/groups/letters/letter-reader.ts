@@ -17,6 +17,8 @@ export interface Draft {
   readonly key: Uint8Array | null
   /** Absent for a tombstone or a compacted record. */
   readonly records?: AddressedRecords
+  /** Whether the record names a flow. */
+  readonly hasFlow?: boolean
 }
 
 export interface Drafts {
@@ -85,7 +87,7 @@ export class LetterReader {
         if (full !== undefined) continue
         const records = this.#letterOf(group, parking, job, target.topic)
         bytes += records.recordSet.length
-        drafts.push({ parking, key: job.key && Uint8Array.from(job.key), records })
+        drafts.push({ parking, key: job.key && Uint8Array.from(job.key), records, hasFlow: job.partOf !== undefined })
       } catch (error) {
         if (!(error instanceof MillraceError)) throw error
         const damage = `offset ${offset} cannot be read: ${error.message}`

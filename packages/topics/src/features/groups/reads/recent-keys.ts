@@ -37,6 +37,8 @@ export interface KeyBatch {
   readonly offsets: readonly number[] | undefined
   /** Offsets of the stream control records in the batch, if any. */
   readonly control: ReadonlySet<number> | undefined
+  /** Whether the batch has jobs of flows. Known only for a batch that was just appended. */
+  readonly hasFlows?: boolean
 }
 
 function keyBatchOf(baseOffset: number, payload: Uint8Array): KeyBatch {
@@ -47,7 +49,8 @@ function keyBatchOf(baseOffset: number, payload: Uint8Array): KeyBatch {
     control ??= new Set()
     control.add(baseOffset + i)
   }
-  return { baseOffset, end: baseOffset + set.count, hashes: keyHashes(set), offsets: undefined, control }
+  const { count, hasFlows } = set
+  return { baseOffset, end: baseOffset + count, hashes: keyHashes(set), offsets: undefined, control, hasFlows }
 }
 
 /** The records of a frame with the indexes [from, to). */

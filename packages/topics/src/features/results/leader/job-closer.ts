@@ -5,10 +5,13 @@
  * responds, and settles the others in the background so that they do not count as backlog.
  */
 import type { ClosedFlow, ClosedFlows } from '@millrace/proto'
+import { countsOnly, jobsOfRestart, staysOpen } from '../state/closed-flows.ts'
 import { flowKey } from '../state/flow-names.ts'
+import type { JobsOfFlow } from '../state/jobs-of-flow.ts'
 import { cancelBegunJobs, cancelJobs } from './cancel-jobs.ts'
 import { FlowActivity } from './flow-activity.ts'
 import { bindTopic } from './flow-topics.ts'
+import type { JobReporter } from './job-reporter.ts'
 import type { ResultsTerm } from './results-term.ts'
 
 const RETRY_MS = 500
@@ -17,10 +20,16 @@ const CANCELS_MIN = 8
 
 export class JobCloser {
   readonly #term: ResultsTerm
+  readonly #reporter: JobReporter
+  /** Ended flows that the partition still tracks, because their jobs can be cancelled. */
+  readonly #kept = new WeakSet<JobsOfFlow>()
+  /** New flows under the id of an ended one. Their home drops this partition's report before they begin. */
+  readonly #restarting = new Set<JobsOfFlow>()
   #isDue = true
   #isSettling = false
 
-  constructor(term: ResultsTerm) {
+  constructor(term: ResultsTerm, reporter: JobReporter) {
+    this.#reporter = reporter
     this.#term = term
     term.tables.cancelled.onAdded = () => this.settleSoon()
   }
@@ -40,15 +49,9 @@ export class JobCloser {
     if (!options.catalogue.isKnown) throw term.catalogueRefusal
     await bindTopic(term, topic, topicId)
     const { index } = replica.machine.applied
-    const isStored = ({ id, untilTime }: ClosedFlow): boolean => {
-      const key = flowKey({ topic, id })
-      if (tables.jobs.table.all.has(key)) return false
-      if (tables.cancelled.get({ topic, id }, options.timeMs()) !== undefined) return true
-      // The home repeats its request while a last record is in transit, which must not fill the log.
-      return untilTime === 0n && tables.outbox.hasLastRecord(key) && tables.flows.innerFlowsOf(key) === undefined
-    }
-    if (closed.flows.every(isStored)) await term.confirm()
+    if (closed.flows.every(flow => this.#isStored(topic, flow))) await term.confirm()
     else await term.propose({ case: 'closeJobs', value: closed })
+    for (const flow of closed.flows) this.#noteTracked(topic, flow)
     for (const group of new Set(closed.flows.flatMap(({ cancelGroups }) => cancelGroups))) {
       const jobs = tables.cancelled.byGroup.get(group)
       if (jobs !== undefined) await cancelBegunJobs(term, jobs, group)
@@ -58,12 +61,33 @@ export class JobCloser {
     return index
   }
 
+  /** Whether a flow that the partition tracks is known to have ended. */
+  hasEnded(flow: JobsOfFlow): boolean {
+    return this.#kept.has(flow)
+  }
+
   /**
-   * The ids of the ended flows for which the outbox has another last record. Their home must remember them until it
-   * arrives, or it would start a new flow and wait for a report that this partition no longer sends.
+   * The ids of the ended flows for which their home must keep this partition listed:
+   * - The partition still tracks open jobs.
+   * - The outbox has another last record, and the partition has forgotten its child jobs. The home would otherwise start
+   *   a new flow, and wait for a report that never comes.
    */
   inTransit({ topic, flows }: ClosedFlows): string[] {
-    return flows.map(({ id }) => id).filter(id => this.#term.tables.outbox.hasLastRecord(flowKey({ topic, id })))
+    const { jobs, outbox } = this.#term.tables
+    const isListed = ({ id, keepsOpen, restartsAfter }: ClosedFlow): boolean => {
+      const key = flowKey({ topic, id })
+      return (keepsOpen && jobs.table.all.has(key)) || (restartsAfter === undefined && outbox.hasLastRecord(key))
+    }
+    return flows.filter(isListed).map(({ id }) => id)
+  }
+
+  /** The ids of the flows about to restart whose report is under way. It would list this partition at their home again. */
+  unreported({ topic, flows }: ClosedFlows): string[] {
+    const isUnreported = ({ id }: ClosedFlow): boolean => {
+      const flow = this.#term.tables.jobs.table.get(flowKey({ topic, id }))
+      return flow !== undefined && this.#restarting.has(flow) && !this.#reporter.hasReported(flow.key, 1)
+    }
+    return flows.filter(isUnreported).map(({ id }) => id)
   }
 
   /** Those of the unscheduled flows that must not expire yet, as far as this partition knows. */
@@ -82,6 +106,11 @@ export class JobCloser {
   }
 
   work(): void {
+    for (const flow of this.#restarting) {
+      if (this.#term.tables.outbox.hasLastRecord(flow.key)) continue
+      this.#restarting.delete(flow)
+      this.#reporter.report(flow)
+    }
     if (this.#isDue && !this.#isSettling) void this.#settle()
   }
 
@@ -99,6 +128,31 @@ export class JobCloser {
   /** Stops watching for cancelled jobs. Must be called when the leadership ends. */
   end(): void {
     this.#term.tables.cancelled.onAdded = undefined
+  }
+
+  /** Whether the notification would change nothing. The home repeats some, which must not fill the log. */
+  #isStored(topic: string, closed: ClosedFlow): boolean {
+    const { tables, options } = this.#term
+    const name = { topic, id: closed.id }
+    const key = flowKey(name)
+    if (staysOpen(tables, key, closed)) return true
+    const flow = tables.jobs.table.get(key)
+    const hasInnerFlows = tables.flows.innerFlowsOf(key) !== undefined
+    const sent = jobsOfRestart(tables.outbox, key, closed)
+    if (sent !== undefined) return flow !== undefined && countsOnly(flow, sent) && !hasInnerFlows
+    if (flow !== undefined) return false
+    if (tables.cancelled.get(name, options.timeMs()) !== undefined) return true
+    return closed.untilTime === 0n && tables.outbox.hasLastRecord(key) && !hasInnerFlows
+  }
+
+  /** Remembers why the partition still tracks a flow that its home has closed. */
+  #noteTracked(topic: string, { id, keepsOpen, restartsAfter }: ClosedFlow): void {
+    const flow = this.#term.tables.jobs.table.get(flowKey({ topic, id }))
+    if (flow === undefined) return
+    if (restartsAfter !== undefined) this.#restarting.add(flow)
+    if (!keepsOpen) return
+    this.#kept.add(flow)
+    this.#reporter.unconfirmed.confirm(flow)
   }
 
   /**

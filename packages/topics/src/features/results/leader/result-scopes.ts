@@ -12,7 +12,7 @@ import type { Clock, NodeEvent } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import type { TakeMemory } from '../../../memory/memory-account.ts'
 import type { JobResults } from '../../groups/changes/job-results.ts'
-import type { JobScopes } from '../../groups/leader/job-scopes.ts'
+import type { JobFlows, JobScopes } from '../../groups/leader/job-scopes.ts'
 import { flowKey, flowOfKey, flowStartedBy, flowsIn, jobsByFlow } from '../state/flow-names.ts'
 import { flowBytes } from '../state/flow-table.ts'
 import type { JobsOfFlow } from '../state/jobs-of-flow.ts'
@@ -27,6 +27,8 @@ export interface ResultScopesOptions {
   readonly timeMs: () => number
   readonly peers: Pick<ResultPeers, 'findOuterFlow'>
   readonly takeMemory: TakeMemory
+  /** The partition's flows, which are built after its consumer groups. */
+  readonly flows: () => JobFlows
   readonly log: (event: NodeEvent) => void
 }
 
@@ -47,6 +49,10 @@ export class ResultScopes implements JobScopes {
     this.#replica = replica
     this.#options = options
     this.#logged = new LoggedFlows(replica)
+  }
+
+  get flows(): JobFlows {
+    return this.#options.flows()
   }
 
   /**

@@ -5,6 +5,7 @@ import {
   AddedJobsSchema,
   type AddressedRecords,
   type AnnouncedJobs,
+  type ClosedFlow,
   type ClosedFlows,
   DeletedTopicRowSchema,
   type FlowEnds,
@@ -16,6 +17,7 @@ import {
 } from '@millrace/proto'
 import { type FlowName, type Frame, type FrameHeader, framePayload } from '@millrace/record'
 import type { PartitionConsumers } from '../../groups/state/partition-consumers.ts'
+import { jobsOfRestart, staysOpen } from './closed-flows.ts'
 import { flowKey, flowOfKey, flowsIn, jobsByFlow } from './flow-names.ts'
 import { outerFlowOf, withSummary } from './last-record.ts'
 import { OffsetRanges } from './offset-ranges.ts'
@@ -42,8 +44,12 @@ export function startFlow(tables: ResultTables, flow: WaitingFlow, header: Frame
   } else if (sender !== '') changed(flow.recordSet, true)
 }
 
-/** Applies a transfer of last records. Each inner flow among them is a child job that its outer flow has received. */
+/**
+ * Applies a transfer of last records. Each inner flow among them is a child job that its outer flow has received. The
+ * transfer has no effect while one of them has to wait for its id, and its sender then repeats it.
+ */
 export function receiveFlows(tables: ResultTables, { transfer, flows }: ReceivedFlows, header: FrameHeader): void {
+  if (flows.some(({ id }) => tables.flows.delaysRestart(id, header.level))) return
   const { source, number, sourceKey } = transfer!
   const last = { number, endOffset: BigInt(header.baseOffset), timestamp: BigInt(header.timestamp) }
   tables.sources.set(String(source), create(LastTransferSchema, last))
@@ -125,25 +131,40 @@ export function forgetJobs({ jobs }: ResultTables, { flows }: ForgottenJobs): vo
 }
 
 export function closeJobs(
-  { jobs, cancelled, flowTopics, flows: waiting }: ResultTables,
+  tables: ResultTables,
   { topic, topicId, flows }: ClosedFlows,
   groups: Pick<PartitionConsumers, 'get'>,
   timeMs: number,
 ): void {
+  const { jobs, cancelled, flowTopics, outbox } = tables
   if (flows.length === 0) cancelled.removeExpired(timeMs)
   if (flowTopics.get(topic)?.topicId !== topicId) return
   for (const closed of flows) {
     const key = flowKey({ topic, id: closed.id })
-    if (closed.untilTime > 0n) cancelled.flows.set(key, closed)
-    if (closed.rights.length === 0) waiting.detachInnerFlows(key)
-    const flow = jobs.table.get(key)
-    if (flow === undefined) continue
-    for (const group of closed.cancelGroups) {
-      const id = [...flow.groups].find(([, { name }]) => name === group)?.[0]
-      cancelled.add(group, flow.jobs, id === undefined ? undefined : groups.get(id))
-    }
-    jobs.forget(flow)
+    if (staysOpen(tables, key, closed)) continue
+    closeFlow(tables, key, closed, groups)
+    const sent = jobsOfRestart(outbox, key, closed)
+    if (sent === undefined) continue
+    const next = jobs.touch({ topic, id: closed.id }, timeMs)
+    for (const children of sent) jobs.added(next, 'sent', children, timeMs)
   }
+}
+
+function closeFlow(
+  { jobs, cancelled, flows: waiting }: ResultTables,
+  key: string,
+  closed: ClosedFlow,
+  groups: Pick<PartitionConsumers, 'get'>,
+): void {
+  if (closed.untilTime > 0n) cancelled.flows.set(key, closed)
+  if (closed.rights.length === 0) waiting.detachInnerFlows(key)
+  const flow = jobs.table.get(key)
+  if (flow === undefined) return
+  for (const group of closed.cancelGroups) {
+    const id = [...flow.groups].find(([, { name }]) => name === group)?.[0]
+    cancelled.add(group, flow.jobs, id === undefined ? undefined : groups.get(id))
+  }
+  jobs.forget(flow)
 }
 
 /** The jobs of a deleted topic's flows become ordinary records. Those that were cancelled stay so. */

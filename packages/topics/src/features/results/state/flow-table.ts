@@ -14,7 +14,7 @@ import { MEMORY_SIZES } from '../../../memory/memory-sizes.ts'
 import { FlowCounts } from './flow-counts.ts'
 import { flowKey } from './flow-names.ts'
 import { keyHashOf, outerFlowOf, withoutOuterFlow } from './last-record.ts'
-import { FAN_OUT_LEVEL, JOB_ENDS_LEVEL } from './result-levels.ts'
+import { ENDED_FLOWS_LEVEL, FAN_OUT_LEVEL, JOB_ENDS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 
 type Entry = Pick<FrameHeader, 'index' | 'timestamp' | 'level'>
@@ -100,6 +100,11 @@ export class FlowTable {
     return this.counts.has(id) && this.#ended.all.has(id)
   }
 
+  /** Whether a last record that is a result must wait, until all partitions have forgotten the ended flow with its id. */
+  delaysRestart(id: string, level: number): boolean {
+    return this.isClosing(id) && mayRestart(this.stored(id)!, level)
+  }
+
   /**
    * The inner flows of a flow.
    * @param outer the outer flow's {@link flowKey}
@@ -117,12 +122,14 @@ export class FlowTable {
   }
 
   /**
-   * Starts a flow, or replaces a waiting one with the same key. An ended flow stays ended.
+   * Starts a flow, or replaces a waiting one with the same key. Only a result begins a new flow under the id of an ended
+   * one, so that a client can repeat its call.
    * @param sender see `FlowRow.sender`
    * @returns whether the entry took effect
    */
   start({ id, after, recordSet, partition }: WaitingFlow, { index, timestamp, level }: Entry, sender = ''): boolean {
-    const before = this.get(id, timestamp)
+    const known = this.get(id, timestamp)
+    const before = known !== undefined && sender !== '' && mayRestart(known, level) ? undefined : known
     if (before !== undefined && before.state !== FlowState.WAITING) return false
     if (level >= JOB_ENDS_LEVEL && hasOtherKey(before, recordSet)) return false
     const flow = create(FlowRowSchema, {
@@ -151,8 +158,13 @@ export class FlowTable {
   /** @param ended is called for each waiting flow that ends by this entry, with its last record */
   end(ends: readonly FlowEnd[], entry: Entry, ended: (end: FlowEnd, recordSet: Uint8Array) => void): void {
     for (const end of ends.toSorted((a, b) => compareIds(a.id, b.id))) {
-      const { id, startIndex, target, counts, cancels, rights } = end
+      const { id, startIndex, target, counts, cancels, rights, keepsJobs } = end
       const before = this.get(id, entry.timestamp)
+      if (before?.keepsJobs === true && before.index === startIndex) {
+        this.#put(id, { ...before, index: BigInt(entry.index), cancels, rights, keepsJobs: false })
+        this.counts.notify(id, end.notified, end.cancelledBy)
+        continue
+      }
       const isAsKnown =
         before === undefined
           ? startIndex === 0n && target === undefined
@@ -168,6 +180,7 @@ export class FlowTable {
         counts,
         cancels,
         rights,
+        keepsJobs,
         ...(before !== undefined && entry.level >= JOB_ENDS_LEVEL && { keyHash: keyHashOf(before.recordSet) }),
         ...(before !== undefined && entry.level >= FAN_OUT_LEVEL && { outer: outerKeyOf(before) }),
       })
@@ -230,6 +243,11 @@ export class FlowTable {
   }
 }
 
+/** A flow that was cancelled with its jobs also cancels the children of a new last record, so it stays ended. */
+function mayRestart({ state, cancels }: FlowRow, level: number): boolean {
+  return level >= ENDED_FLOWS_LEVEL && state !== FlowState.WAITING && cancels.length === 0
+}
+
 /** Estimated memory use of a waiting flow. */
 export function flowBytes(id: string, { recordSet, after }: Pick<WaitingFlow, 'recordSet' | 'after'>): number {
   return MEMORY_SIZES.waitingFlow + id.length + recordSet.length + after.length * MEMORY_SIZES.flowCondition
@@ -249,6 +267,11 @@ export function hasOtherKey(flow: FlowRow | undefined, recordSet: Uint8Array): b
 
 export function compareIds(a: string, b: string): number {
   return a < b ? -1 : Number(a > b)
+}
+
+/** Whether partitions still keep the open jobs of an ended flow. They stop in time for its id to be free when it expires. */
+export function keepsJobsAt(flow: FlowRow, timeMs: number): boolean {
+  return flow.keepsJobs && timeMs < expiryMs(flow) - RESULT_LIMITS.endedFlowMs / 1_000
 }
 
 /** When the id of an ended flow can be reused. */

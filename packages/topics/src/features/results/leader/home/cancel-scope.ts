@@ -17,6 +17,21 @@ export function cancelledGroups({ cancels, rights }: Cancel, source: JobSource, 
   return [...new Set(groups)].filter(group => rights.length === 0 || mayConsume(rights, source.topic, group))
 }
 
+/** The consumer groups whose open jobs in a partition a later cancellation of the flow's jobs would end. */
+export function awaitedGroups(
+  { after }: Pick<FlowRow, 'after'>,
+  source: JobSource,
+  catalogue: CatalogueState,
+): string[] {
+  const groups = cancelledGroups({ cancels: after, rights: [] }, source, catalogue)
+  // A group that exists only in other topics will not end the jobs of this one.
+  const isForeign = (group: string): boolean =>
+    catalogue.consumers.named(Number(source.topicId), group) === undefined &&
+    [...catalogue.consumers.list()].some(({ name }) => name === group)
+  const own = groups.filter(group => !isForeign(group))
+  return own.length > 0 ? own : groups
+}
+
 /**
  * Whether the flow waits for a consumer group that does not exist yet, without specifying its topic. That group might
  * be created in any topic, so a cancellation must not assume that a topic's jobs belong to its existing groups.
@@ -52,7 +67,7 @@ export function partitionsToNotify(
   })
 }
 
-function mayConsume(rights: readonly string[], topic: string, group: string): boolean {
+export function mayConsume(rights: readonly string[], topic: string, group: string): boolean {
   return rights
     .map(grantedNames)
     .some(right => matchesName(right.topic, topic) && matchesName(right.group ?? '*', group))

@@ -1,7 +1,10 @@
 /**
  * Notifies the partitions with a flow's jobs that the flow has ended. Runs on the leader of the flow's home. The stored
  * counts list the partitions that have not confirmed, so a new leader can continue. A partition stays listed after it
- * has confirmed while its outbox has another last record of the flow, which keeps the id reserved.
+ * has confirmed while it keeps open jobs, or its outbox has another last record of the flow. That keeps the id reserved.
+ *
+ * Such a last record begins a new flow once no partition is listed. When it arrives, the partitions are therefore told to
+ * keep nothing but the counts of its own child jobs.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -9,16 +12,17 @@ import {
   ClosedFlowSchema,
   CloseJobsRequestSchema,
   type CloseJobsResponse,
+  type FlowRow,
   type JobSource,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import { expiryMs } from '../../state/flow-table.ts'
+import { expiryMs, keepsJobsAt } from '../../state/flow-table.ts'
 import { targetKey } from '../../state/outbox.ts'
 import { RESULT_LIMITS } from '../../state/result-limits.ts'
 import { wasDeleted } from '../flow-home.ts'
 import type { ResultsTerm } from '../results-term.ts'
 import { SendQueues } from '../send-queues.ts'
-import { cancelledGroups, reachesInnerFlows } from './cancel-scope.ts'
+import { awaitedGroups, cancelledGroups, reachesInnerFlows } from './cancel-scope.ts'
 
 const RETRY_MS = 250
 /** Interval for polling a partition until its inner flows are cancelled. */
@@ -39,13 +43,24 @@ const LATE_CALL_MS = 5_000
 const NAMES_PER_REQUEST = 2_048
 const ALL_REPORTS = BigInt(Number.MAX_SAFE_INTEGER)
 
+/** The partitions that have confirmed the end of a flow but stay listed. */
+interface Confirmations {
+  /** The entry that the confirmations are about. A later one may cancel the flow's jobs. */
+  readonly flowIndex: bigint
+  /** The log index of each partition's confirmation. */
+  readonly bySource: Map<string, bigint>
+}
+
 export class FlowCloser {
   readonly #term: ResultsTerm
   readonly #sendQueues: SendQueues<JobSource, string>
   /** The flows that are being closed, each with the callers that wait for it. */
   readonly #closing = new Map<string, PromiseWithResolvers<void> | undefined>()
-  /** By flow, the partitions that have confirmed but stay listed, each with the log index of its confirmation. */
-  readonly #confirmed = new Map<string, Map<string, bigint>>()
+  readonly #confirmed = new Map<string, Confirmations>()
+  /** The flows for whose id a last record waits. */
+  readonly #restarting = new Set<string>()
+  /** The flows that a test's clock advance is about to expire. */
+  readonly #expiring = new Set<string>()
   /** By partition, the flows about whose last records in transit it will be asked again. */
   readonly #deferred = new Map<string, { readonly ids: Set<string>; readonly timer: { cancel(): void } }>()
 
@@ -56,7 +71,10 @@ export class FlowCloser {
   }
 
   get isIdle(): boolean {
-    return this.#closing.size === 0
+    return (
+      this.#restarting.size + this.#expiring.size === 0 &&
+      [...this.#closing.keys()].every(id => this.#unconfirmed(id) === 0)
+    )
   }
 
   /**
@@ -68,6 +86,23 @@ export class FlowCloser {
     if (!flows.isClosing(id)) return
     if (!this.#closing.has(id)) this.#closing.set(id, undefined)
     for (const source of flows.counts.sourcesOf(id)) this.#sendQueues.add(targetKey(source), source, id)
+  }
+
+  /** Lets partitions forget the jobs that they would no longer keep at `timeMs`, to which a test advances the clock. */
+  expireBy(timeMs: number): void {
+    for (const id of this.#closing.keys()) {
+      const flow = this.#term.tables.flows.stored(id)
+      if (flow?.keepsJobs !== true || keepsJobsAt(flow, timeMs)) continue
+      this.#expiring.add(id)
+      this.close(id)
+    }
+  }
+
+  /** Frees the id of an ended flow for a new one. */
+  restart(id: string): void {
+    if (this.#restarting.has(id)) return
+    this.#restarting.add(id)
+    this.close(id)
   }
 
   /** Resolves when all partitions have confirmed the end of the flow. @throws MillraceError LEADERSHIP_LOST */
@@ -121,8 +156,19 @@ export class FlowCloser {
     if (!flows.isClosing(id)) return 0
     const sources = flows.counts.sourcesOf(id)
     const confirmed = this.#confirmed.get(id)
-    if (confirmed === undefined) return sources.length
-    return sources.filter(source => source.index > (confirmed.get(targetKey(source)) ?? -1n)).length
+    if (confirmed === undefined || confirmed.flowIndex !== this.#indexOf(id)) return sources.length
+    return sources.filter(source => source.index > (confirmed.bySource.get(targetKey(source)) ?? -1n)).length
+  }
+
+  #indexOf(id: string): bigint {
+    return this.#term.tables.flows.stored(id)?.index ?? 0n
+  }
+
+  #noteConfirmation(id: string, key: string, index: bigint): void {
+    const flowIndex = this.#indexOf(id)
+    const known = this.#confirmed.get(id)
+    const bySource = known?.flowIndex === flowIndex ? known.bySource : new Map<string, bigint>()
+    this.#confirmed.set(id, { flowIndex, bySource: bySource.set(key, index) })
   }
 
   async #send(source: JobSource, due: Set<string>): Promise<void> {
@@ -131,18 +177,22 @@ export class FlowCloser {
     const key = targetKey({ topicId, partition })
     const flows = this.#take(key, due)
     if (flows.length === 0) return
+    const flowIndexes = new Map(flows.map(({ id }) => [id, this.#indexOf(id)]))
     const deferred = new Set<string>()
     try {
       const { index, pending, inTransit } = await this.#notify({ topic, topicId, partition }, flows)
       term.assertCurrent()
-      const confirmed = flows.map(({ id }) => id).filter(id => !pending.includes(id))
+      // The flow's jobs may have been cancelled meanwhile, or a last record may have arrived.
+      const isCurrent = ({ id, restartsAfter }: ClosedFlow): boolean =>
+        flowIndexes.get(id) === this.#indexOf(id) && this.#isRestarting(id) === (restartsAfter !== undefined)
+      const confirmed = flows.filter(flow => isCurrent(flow) && !pending.includes(flow.id)).map(({ id }) => id)
       for (const id of confirmed.filter(id => inTransit.includes(id))) {
-        this.#confirmed.set(id, (this.#confirmed.get(id) ?? new Map<string, bigint>()).set(key, index))
+        this.#noteConfirmation(id, key, index)
         deferred.add(id)
       }
       if (deferred.size > 0) this.#askLater(source, deferred)
       const ids = confirmed.filter(id => !deferred.has(id))
-      if (ids.some(id => this.#expiresSoon(id))) await term.sleep(LATE_CALL_MS)
+      if (ids.some(id => this.#isRestarting(id) || this.#expiresSoon(id))) await term.sleep(LATE_CALL_MS)
       term.assertCurrent()
       if (ids.length > 0)
         await term.propose({
@@ -170,6 +220,8 @@ export class FlowCloser {
     if (this.#term.tables.flows.isClosing(id)) return
     this.#closing.delete(id)
     this.#confirmed.delete(id)
+    this.#restarting.delete(id)
+    this.#expiring.delete(id)
   }
 
   /** Polls a partition again after as much time as has passed since the flows ended, so that the interval doubles. */
@@ -189,6 +241,24 @@ export class FlowCloser {
       for (const id of all) this.#sendQueues.add(key, source, id)
     })
     this.#deferred.set(key, { ids: all, timer })
+  }
+
+  /** False again if the flow's jobs have been cancelled since the last record arrived. */
+  #isRestarting(id: string): boolean {
+    const { tables, replica } = this.#term
+    return this.#restarting.has(id) && tables.flows.delaysRestart(id, replica.level.current)
+  }
+
+  /** What a partition keeps of a flow whose jobs are not cancelled. */
+  #keptOf(id: string, flow: FlowRow, source: JobSource): Partial<Omit<ClosedFlow, '$typeName'>> {
+    const { tables, options } = this.#term
+    const catalogue = options.machine.state
+    if (this.#isRestarting(id)) {
+      const raftGroup = catalogue.topicById(Number(source.topicId))?.info.partitions[source.partition]?.group
+      return { restartsAfter: tables.sources.get(String(raftGroup))?.number ?? 0n }
+    }
+    if (!keepsJobsAt(flow, options.timeMs()) || this.#expiring.has(id)) return {}
+    return { keepsOpen: true, awaitedGroups: awaitedGroups(flow, source, catalogue) }
   }
 
   #expiresSoon(id: string): boolean {
@@ -212,13 +282,10 @@ export class FlowCloser {
       const cancelGroups = cancelledGroups(flow, source, options.machine.state)
       const isCancel = cancelGroups.length > 0 || reachesInnerFlows(flow, source.topic)
       const untilTime = BigInt(Math.max(expiryMs(flow), Math.ceil(options.timeMs()) + REFUSAL_MIN_MS))
-      taken.push(
-        create(ClosedFlowSchema, {
-          id,
-          ...(isCancel && { cancelGroups, rights: flow.rights, untilTime }),
-        }),
-      )
-      names += cancelGroups.length + flow.rights.length
+      const details = isCancel ? { cancelGroups, rights: flow.rights, untilTime } : this.#keptOf(id, flow, source)
+      const closed = create(ClosedFlowSchema, { id, ...details })
+      taken.push(closed)
+      names += cancelGroups.length + flow.rights.length + closed.awaitedGroups.length
     }
     return taken
   }

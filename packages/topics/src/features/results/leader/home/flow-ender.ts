@@ -15,7 +15,7 @@ import { partitionOfLastRecord } from '../flow-home.ts'
 import type { ResultsTerm } from '../results-term.ts'
 import { type Cancel, partitionsToNotify } from './cancel-scope.ts'
 import type { FlowCloser } from './flow-closer.ts'
-import { FlowTotals } from './flow-totals.ts'
+import { FlowTotals, wasCutShort } from './flow-totals.ts'
 import type { ReportReceiver } from './report-receiver.ts'
 
 const RETRY_MS = 500
@@ -68,9 +68,21 @@ export class FlowEnder {
    */
   async endNow(id: string, flow: FlowRow | undefined, isFinished: boolean, { cancels, rights }: Cancel): Promise<void> {
     const isByRights = flow !== undefined && rights.length > 0 && this.#term.storesCounts
-    await this.#propose([
-      { ...this.#endOf(id, flow, isFinished), ...(isByRights ? this.#cancelOf(id, flow, rights) : { cancels }) },
-    ])
+    const end = {
+      ...this.#endOf(id, flow, isFinished),
+      ...(isByRights ? this.#cancelOf(id, flow, rights) : { cancels }),
+    }
+    const leavesJobs = flow !== undefined && end.cancels.length === 0
+    const isEarly = leavesJobs && (!isFinished || wasCutShort({ after: flow.after, counts: end.counts }))
+    await this.#propose([{ ...end, keepsJobs: isEarly && this.#term.keepsJobs }])
+  }
+
+  /**
+   * Cancels the jobs that partitions have kept for an ended flow.
+   * @throws MillraceError if the proposal fails
+   */
+  async cancelKeptJobs(id: string, flow: FlowRow, rights: string[]): Promise<void> {
+    await this.#propose([create(FlowEndSchema, { id, startIndex: flow.index, ...this.#cancelOf(id, flow, rights) })])
   }
 
   /**

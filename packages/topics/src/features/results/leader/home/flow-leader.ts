@@ -18,7 +18,7 @@ import {
 import { MillraceError } from '@millrace/record'
 import type { EndRequest } from '../../../../memory/memory-account.ts'
 import { flowKey } from '../../state/flow-names.ts'
-import { compareIds, flowBytes, hasOtherKey, outerKeyOf } from '../../state/flow-table.ts'
+import { compareIds, flowBytes, hasOtherKey, keepsJobsAt, outerKeyOf } from '../../state/flow-table.ts'
 import { hasKey, outerFlowOf } from '../../state/last-record.ts'
 import { RESULT_LIMITS } from '../../state/result-limits.ts'
 import { wasDeleted } from '../flow-home.ts'
@@ -26,6 +26,7 @@ import { staleTopicsRefusal } from '../flow-topics.ts'
 import type { JobReporter } from '../job-reporter.ts'
 import type { ResultsTerm } from '../results-term.ts'
 import { lastGrowthMs, reportsOfAddedPartitions } from './added-partitions.ts'
+import { mayConsume } from './cancel-scope.ts'
 import { FlowCloser } from './flow-closer.ts'
 import { FlowEnder } from './flow-ender.ts'
 import { wasCutShort } from './flow-totals.ts'
@@ -114,6 +115,18 @@ export class FlowLeader {
   }
 
   /**
+   * Must be called before a transfer of last records is proposed. Begins to free those of their ids that ended flows hold.
+   * @throws MillraceError THROTTLED until the ids are free
+   */
+  assertIdsFree(ids: readonly string[]): void {
+    const { tables, replica } = this.#term
+    const held = ids.filter(id => tables.flows.delaysRestart(id, replica.level.current))
+    for (const id of held) this.closer.restart(id)
+    if (held.length === 0) return
+    throw new MillraceError('THROTTLED', 'a new flow waits until partitions have forgotten the ended one with its id')
+  }
+
+  /**
    * Must be called after a transfer of last records. Resolves when the sender may send their jobs: if an outer flow was
    * cancelled meanwhile, that is once the partitions know that these jobs are cancelled too.
    *
@@ -187,28 +200,29 @@ export class FlowLeader {
    * Ends a flow without waiting for its jobs. If they are cancelled, resolves once no partition hands them out any
    * more.
    *
-   * @throws MillraceError INVALID_ARGUMENT, also if an earlier call has ended the flow and left jobs running; or a
-   * proposal error
+   * @throws MillraceError INVALID_ARGUMENT, also if partitions have forgotten the jobs of an ended flow;
+   * PERMISSION_DENIED; or a proposal error
    */
   async end(request: EndFlowRequest): Promise<{ flow: Flow | undefined; ended: boolean }> {
     const { id, finish, cancelJobs } = request
-    for (let hasProposed = false; ; hasProposed = true) {
+    let hasProposed = false
+    for (;;) {
       await this.#term.confirm()
       const flow = this.#row(id)
       const isOpen = flow === undefined ? this.reports.has(id) : flow.state === FlowState.WAITING
       if (!isOpen) {
+        if (cancelJobs && flow !== undefined && (await this.#cancelKeptJobs(id, flow, request.rights))) continue
         const answer = {
           flow: this.#describe(id),
           ended: hasProposed && flow?.state === (finish ? FlowState.FINISHED : FlowState.CANCELLED),
         }
-        if (!cancelJobs || flow === undefined) return answer
-        if (flow.cancels.length > 0) await this.closer.closed(id)
-        else if (request.cancels.length + request.rights.length > 0) this.#assertNoJobsLeft(id, flow)
+        if (cancelJobs && flow !== undefined) await this.#confirmNoJobsLeft(request, flow)
         return answer
       }
       if (finish && flow === undefined)
         throw new MillraceError('INVALID_ARGUMENT', `flow ${id} cannot be finished: its last record was not scheduled`)
       await this.ender.endNow(id, flow, finish, request)
+      hasProposed = true
     }
   }
 
@@ -269,7 +283,32 @@ export class FlowLeader {
     return this.reports.sourcesOf(id).some(({ topicId, report }) => report?.waitingFlows && !wasDeleted(state, topicId))
   }
 
-  /** Partitions forget the jobs of an ended flow, so nothing can cancel them afterwards. */
+  /** Resolves once no job of the ended flow can run. */
+  async #confirmNoJobsLeft({ id, cancels, rights }: EndFlowRequest, flow: FlowRow): Promise<void> {
+    if (flow.cancels.length > 0) await this.closer.closed(id)
+    else if (cancels.length + rights.length > 0) this.#assertNoJobsLeft(id, flow)
+  }
+
+  /** @returns whether it has proposed a cancellation */
+  async #cancelKeptJobs(id: string, flow: FlowRow, rights: string[]): Promise<boolean> {
+    if (!keepsJobsAt(flow, this.#term.options.timeMs())) return false
+    this.#assertMayCancel(id, flow, rights)
+    if (rights.length === 0) return false
+    await this.ender.cancelKeptJobs(id, flow, rights)
+    return true
+  }
+
+  /** The node that receives the call checks this only for a waiting flow, whose description has the open jobs. */
+  #assertMayCancel(id: string, flow: FlowRow, rights: readonly string[]): void {
+    for (const { condition, open } of this.ender.totalsOf(id, flow).progress) {
+      const { group } = condition!
+      if (open.every(({ topic }) => mayConsume(rights, topic, group))) continue
+      const message = `the jobs of flow ${id} cannot be cancelled without the permission to consume them as ${group}`
+      throw new MillraceError('PERMISSION_DENIED', message)
+    }
+  }
+
+  /** Partitions forget the jobs of a flow that ends without its last record or before an upgrade, or that expires. */
   #assertNoJobsLeft(id: string, flow: FlowRow): void {
     const { state } = flow
     if (state === FlowState.FINISHED && !wasCutShort(flow)) return
@@ -302,6 +341,7 @@ export class FlowLeader {
       state === FlowState.WAITING
         ? this.ender.totalsOf(id, flow).progress
         : flow.after.map((condition, i) => ({ condition, counts: counts[i]! }))
-    return create(FlowSchema, { ...name, state, after, startTime, endTime })
+    const openJobs = flow.keepsJobs ? this.ender.totalsOf(id, flow).openJobs : 0n
+    return create(FlowSchema, { ...name, state, after, startTime, endTime, openJobs })
   }
 }

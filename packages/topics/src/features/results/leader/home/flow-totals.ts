@@ -89,6 +89,17 @@ export class FlowTotals {
     })
   }
 
+  /** The number of reported jobs that some consumer group of the flow has not ended. */
+  get openJobs(): bigint {
+    const byPartition = new Map<string, bigint>()
+    for (const { topic, partition, counts } of this.progress.flatMap(({ open }) => open)) {
+      const key = `${topic}/${partition}`
+      const known = byPartition.get(key) ?? 0n
+      byPartition.set(key, known + excess(counts!.appended - endedOf(counts), known))
+    }
+    return sum([...byPartition.values()], jobs => jobs)
+  }
+
   /**
    * Whether the flow's jobs in this partition count as ended regardless of which consumer group ends them. That is so
    * if a flow condition waits for all jobs in all topics, but no condition covers this topic, by naming either the

@@ -1,0 +1,130 @@
+/** What becomes of jobs, dead letters and last records around the end of their flow. */
+import { connect, text } from '@millrace/client'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { startMemoryNodes } from '../../../packages/broker/src/testing/memory-nodes.ts'
+
+const FLOW = { topic: 'reports', id: 'import' }
+
+async function start() {
+  const nodes = await startMemoryNodes(1)
+  const { url, topics } = nodes[0]!
+  const client = connect(url)
+  onTestFinished(async () => {
+    vi.restoreAllMocks()
+    await client.close()
+    await nodes[0]!.close()
+  })
+  for (const name of ['files', 'rows', 'reports', 'letters']) await client.topics.create(name, { partitions: 1 })
+  const topic = (name: string) => client.topic(name, { value: text })
+  return {
+    url,
+    client,
+    topics,
+    topic,
+    schedule: (jobs: number, onParked: 'wait' | 'count' = 'wait') =>
+      topic('reports').schedule({ id: FLOW.id, value: 'done', after: { group: 'import', jobs }, onParked }),
+    append: (...values: string[]) => topic('rows').appendMany(values.map(value => ({ value, partOf: FLOW }))),
+    stored: (name: string) => topics.partition(name, 0)!.core.highWatermark,
+    rows: async () => (await client.groups.describe('rows', 'import')).partitions[0]!,
+    /** Handles the rows, and returns the list of their values. */
+    work(): string[] {
+      const handled: string[] = []
+      topic('rows')
+        .consume({ group: 'import' })
+        .run(({ value }) => void handled.push(value))
+      return handled
+    },
+  }
+}
+
+test.for(['count', 'cancel', 'finish', 'retry'] as const)(
+  'a dead letter leaves the job of a flow parked, until the flow ends by %s',
+  async end => {
+    const { client, topic, schedule, append, stored, rows } = await start()
+    const deadLetters = { topic: 'letters', drop: true }
+    let isBroken = true
+    topic('rows')
+      .consume({ group: 'import', deadLetters })
+      .run((_, delivery) => (isBroken ? delivery.park('no') : undefined))
+    await append('bad')
+    await topic('rows').append({ value: 'of no flow' })
+    await expect.poll(() => stored('letters')).toBe(2)
+    expect(await rows()).toMatchObject({ parkedRecords: [{ offset: 0 }] })
+    await schedule(1, end === 'count' ? 'count' : 'wait')
+    if (end !== 'count')
+      await expect.poll(() => client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ parked: 1 }] })
+    isBroken = false
+    if (end === 'retry') await client.groups.retry('rows', 'import', { partition: 0, offset: 0 })
+    else if (end !== 'count') await client.flows[end](FLOW)
+    await expect.poll(rows).toMatchObject({ parked: 0, unsettled: 0 })
+    const after = [{ dropped: 0, failed: Number(end === 'count'), done: Number(end === 'retry') }]
+    const state = end === 'cancel' ? 'cancelled' : 'finished'
+    await expect.poll(() => client.flows.get(FLOW)).toMatchObject({ state, after })
+    expect(stored('letters')).toBe(2)
+  },
+)
+
+test.for(['cancel', 'finish'] as const)('the jobs and inner flows that %s has left can be cancelled', async end => {
+  const { url, client, topics, topic, schedule, append, work } = await start()
+  await client.groups.ensure('rows', 'import')
+  await schedule(3)
+  await append('a', 'b')
+  const inner = await topic('files').schedule({ id: 'x', value: '', after: { group: 'g', jobs: 1 }, partOf: FLOW })
+  await topics.results.allSettled()
+  expect(await client.flows[end](FLOW)).toMatchObject({ hasEndedNow: true, openJobs: 3 })
+  await topics.results.allSettled()
+  const answer = await fetch(`${url}/v1/topics/reports/flows/import`)
+  expect(await answer.json()).toMatchObject({ openJobs: 3 })
+  const again = await client.flows.cancel(FLOW, { jobs: true })
+  expect(again).toMatchObject({ hasEndedNow: false })
+  expect(again).not.toHaveProperty('openJobs')
+  expect(await client.flows.get(inner)).toMatchObject({ state: 'cancelled' })
+  await topic('rows').append({ value: 'marker' })
+  const handled = work()
+  await expect.poll(() => handled).toEqual(['marker'])
+})
+
+test('the jobs of a cancelled flow continue, and their partition forgets the flow after the last one', async () => {
+  const { client, topics, schedule, append, work } = await start()
+  await schedule(2)
+  await append('a', 'b')
+  await client.flows.cancel(FLOW)
+  const handled = work()
+  await expect.poll(() => handled).toEqual(['a', 'b'])
+  await expect.poll(() => topics.partition('rows', 0)!.results.receivers()).toEqual([])
+  expect(await client.flows.get(FLOW)).not.toHaveProperty('openJobs')
+})
+
+test.for(['finished', 'cancelled'])(
+  'a last record that is acknowledged for the id of a %s flow begins a new one',
+  { tags: ['slow'] },
+  async state => {
+    const { client, topic, stored } = await start()
+    topic('files')
+      .consume({ group: 'split' })
+      .run(({ value }, delivery) => {
+        const last = topic('reports').record({ id: FLOW.id, value, after: { group: 'import' } })
+        const children = Array.from(value, row => topic('rows').record({ value: row, partOf: FLOW }))
+        return delivery.ack({ append: [last, ...children] })
+      })
+    const released: [string, number | undefined][] = []
+    topic('reports')
+      .consume({ group: 'mail' })
+      .run(({ value, flow }) => void released.push([value, flow?.after[0]?.done]))
+    const importRows = () =>
+      topic('rows')
+        .consume({ group: 'import' })
+        .run(() => {})
+    await topic('files').append({ value: 'abc' })
+    await expect.poll(() => stored('rows')).toBe(3)
+    if (state === 'cancelled') await client.flows.cancel(FLOW)
+    else {
+      await using _worker = importRows()
+      await expect.poll(() => released).toEqual([['abc', 3]])
+    }
+    await topic('files').append({ value: 'de' })
+    await expect.poll(() => client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ appended: 2 }] })
+    importRows()
+    await expect.poll(() => released.at(-1)).toEqual(['de', 2])
+  },
+)
