@@ -168,11 +168,13 @@ export class FlowChecks {
     if (command.case !== 'endFlows') return
     for (const { id, cancels, rights, cancelledBy } of command.value.ends) {
       const flow = this.#flows.get(id)!
-      const state = partition.state.results.tables.flows.stateOf(id)
+      const { flows } = partition.state.results.tables
+      const state = flows.stateOf(id)
+      const hasCancelledJobs = rights.length > 0 && flows.stored(id)?.index === BigInt(frame.header.index)
+      if (hasCancelledJobs && isOver({ state })) flow.cancelGroups = cancels.map(({ group }) => group)
       if (state === flow.state) continue
       const outer = this.#flows.get(flow.waiting?.partOf?.id ?? '')
       if (cancelledBy !== '') flow.cancelledBy = outer
-      if (rights.length > 0) flow.cancelGroups = cancels.map(({ group }) => group)
       this.#ended(flow, state)
       if (outer !== undefined && state === FlowState.CANCELLED && frame.header.level >= JOB_ENDS_LEVEL)
         outer.cancelledFlows++

@@ -141,8 +141,11 @@ export class Flows implements Workload {
       })
       if (isShown === true) await this.#end(flow, false)
     }
-    const { cancels = [] } = flow.home.state.results.tables.flows.stored(flow.id) ?? {}
+    const stored = () => flow.home.state.results.tables.flows.stored(flow.id)
     this.#running.set(flow.id, 'its jobs to be cancelled')
+    // Partitions would otherwise keep its open jobs for a day.
+    for (; stored()?.keepsJobs === true; await this.#cluster.world.sleep(POLL_MS)) await this.#end(flow, false, true)
+    const { cancels = [] } = stored() ?? {}
     while (cancels.some(condition => !checks.hasEndedCancelled(flow, condition.group)))
       await this.#cluster.world.sleep(POLL_MS)
   }
@@ -196,10 +199,8 @@ export class Flows implements Workload {
     return described.catch(ignoreRefusal)
   }
 
-  async #end(flow: KnownFlow, finish: boolean): Promise<void> {
-    const { random } = this.#cluster.world
+  async #end(flow: KnownFlow, finish: boolean, cancelJobs = this.#cluster.world.random.chance(0.5)): Promise<void> {
     const wanted = finish ? FlowState.FINISHED : FlowState.CANCELLED
-    const cancelJobs = random.chance(0.5)
     const cancels = cancelJobs ? [...(flow.waiting?.after ?? [])] : []
     const request = { topic: flow.topic, id: flow.id, finish, cancelJobs, cancels, rights: cancelJobs ? ['*'] : [] }
     flow.asked.add(wanted)
