@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { text } from '@millrace/client'
 import type { SimulatedWorld } from '../../../packages/testkit/src/world/index.ts'
-import { temporaryFolder } from '../../end-to-end/base/testkit.ts'
+import { startCluster, temporaryFolder } from '../../end-to-end/base/testkit.ts'
 import { until } from '../table/base/stage.ts'
 import { Shop, WAIT_MS } from './shop.ts'
 
@@ -45,15 +45,18 @@ export const BACKUPS: Readonly<Record<string, (world: SimulatedWorld) => Promise
   },
 
   async 'the time in a backup does not count towards retention'(world) {
-    const [original, ...nodes] = await Shop.open()
-    await original.millrace('topics', 'alter', 'orders', '--retention', '10d')
+    const cluster = await startCluster({ nodes: 3, secure: false, settings: { 'storage.segmentBytesMax': '1MiB' } })
+    const original = new Shop(cluster)
+    await original.millrace('topics', 'create', 'orders', '--partitions', '1', '--retention', '10d')
+    // The last segment is dated by the first entry of the restored cluster, so there have to be several.
+    for (let record = 0; record < 8; record++) await original.append('x'.repeat(600_000))
     using folder = temporaryFolder('backup')
     const backup = join(folder.path, 'backup')
     await original.millrace('backup', 'create', '--out', backup)
-    await original.cluster.processes.crash()
+    await cluster.processes.crash()
     world.suspendedMs += 30 * DAY_MS
     let flags: string[] = []
-    for (const { layout } of nodes) {
+    for (const { layout } of cluster.nodes) {
       rmSync(layout.dataDir, { recursive: true })
       const restored = await original.millrace(
         'backup',
@@ -66,16 +69,16 @@ export const BACKUPS: Readonly<Record<string, (world: SimulatedWorld) => Promise
       )
       flags = ['--cluster-id', JSON.parse(restored).clusterId]
     }
-    await original.cluster.processes.start()
-    const shop = new Shop(original.cluster)
+    await cluster.processes.start()
+    const shop = new Shop(cluster)
     for (const [days, expected] of [
-      [0, ['first']],
-      [9, ['first']],
-      [2, []],
+      [0, 8],
+      [9, 8],
+      [2, 0],
     ] as const) {
       world.suspendedMs += days * DAY_MS
       await sleep(RETAINED_MS)
-      await shop.assertValues(expected)
+      assert.equal((await shop.values()).length, expected, `the records after ${days} more days`)
     }
   },
 
