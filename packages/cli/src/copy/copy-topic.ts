@@ -3,7 +3,16 @@
  * another, with one batch in flight, so memory does not grow with the topic.
  */
 import type { Topic as DescribedTopic } from '@millrace/proto'
-import { differencesText, differingSettings, namedTopicTexts, topicSettings, topicTexts } from '@millrace/record'
+import {
+  differencesText,
+  differingSettings,
+  mayBeDefaultRetention,
+  namedTopicTexts,
+  type TopicSettings,
+  topicSettings,
+  topicTexts,
+} from '@millrace/record'
+import { describeCluster } from '../cluster/node-api.ts'
 import { createTopic, describeTopic } from '../cluster/topic-api.ts'
 import { CliError, errorCodeOf } from '../terminal/cli-error.ts'
 import { formatCounted } from '../terminal/quantities.ts'
@@ -30,7 +39,8 @@ export async function copyTopic(source: CopyEnd, target: CopyEnd, options: CopyO
   const ranges = await rangesOf(source, described)
   await checkSource({ side: source, described, ranges }, options.allowsMovedKeys, options)
   options.signal.throwIfAborted()
-  const { topic, created } = await naming(target, ensureTarget(target, described, options))
+  const settings = await naming(source, copiedSettings(source, described))
+  const { topic, created } = await naming(target, ensureTarget(target, described, settings, options))
   const targetRanges = await rangesOf(target, topic)
   const copies = ranges.map(
     (range, at) => new PartitionCopy({ side: source, range }, { side: target, range: targetRanges[at]! }, options),
@@ -45,13 +55,20 @@ export async function copyTopic(source: CopyEnd, target: CopyEnd, options: CopyO
   return { created, partitions, scheduled }
 }
 
+async function copiedSettings({ cluster }: CopyEnd, { config }: DescribedTopic): Promise<TopicSettings> {
+  // The number of replicas belongs to a cluster: a source that was restored onto one node has only one.
+  const { replication: _, ...settings } = topicSettings(config!)
+  const { featureLevel } = await describeCluster(cluster)
+  // The target would take a default limit of the source for a chosen one.
+  return mayBeDefaultRetention(settings.retentionMs, featureLevel) ? { ...settings, retentionMs: 0 } : settings
+}
+
 async function ensureTarget(
   { cluster, topic: { name } }: CopyEnd,
   source: DescribedTopic,
+  settings: TopicSettings,
   { onNote }: CopyOptions,
 ): Promise<{ readonly topic: DescribedTopic; readonly created: boolean }> {
-  // The number of replicas belongs to a cluster: a source that was restored onto one node has only one.
-  const { replication: _, ...settings } = topicSettings(source.config!)
   // Describe first, so that a copy into an existing topic needs no permission to create one.
   const ensured = await describeTopic(cluster, name).then(
     topic => ({ topic, created: false }),
