@@ -2,6 +2,7 @@
 import { connect, text } from '@millrace/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { startMemoryNodes } from '../../../packages/broker/src/testing/memory-nodes.ts'
+import { CONSUMER_LIMITS } from '../../../packages/topics/src/features/groups/tables/consumer-limits.ts'
 
 const FLOW = { topic: 'reports', id: 'import' }
 
@@ -63,6 +64,22 @@ test.for(['count', 'cancel', 'finish', 'retry'] as const)(
     expect(stored('letters')).toBe(2)
   },
 )
+
+test('a flow that counts parked jobs ends, even with more of them than a group may have', {
+  tags: ['slow'],
+}, async () => {
+  const { client, topic, schedule, append, stored } = await start()
+  const { openMax } = CONSUMER_LIMITS
+  onTestFinished(() => void Object.assign(CONSUMER_LIMITS, { openMax }))
+  Object.assign(CONSUMER_LIMITS, { openMax: 8 })
+  await schedule(20, 'count')
+  await append(...Array.from({ length: 20 }, () => 'bad'))
+  topic('rows')
+    .consume({ group: 'import', deadLetters: { topic: 'letters', drop: true } })
+    .run((_, delivery) => delivery.park('no'))
+  await expect.poll(() => client.flows.get(FLOW)).toMatchObject({ state: 'finished', after: [{ ended: 20, done: 0 }] })
+  await expect.poll(() => stored('letters')).toBe(20)
+})
 
 test.for(['cancel', 'finish'] as const)('the jobs and inner flows that %s has left can be cancelled', async end => {
   const { url, client, topics, topic, schedule, append, work } = await start()

@@ -15,7 +15,7 @@ export const ENDED_FLOWS: readonly Mutant[] = [
     'a flow releases its last record without its failed jobs',
     {
       file: 'topics/features/groups/leader/letter-sender.ts',
-      from: 'records !== undefined && !this.#isAwaited(offset)',
+      from: 'records !== undefined && !this.#staysForFlow(group, offset)',
       to: 'records !== undefined',
     },
     'until the flow ends by retry',

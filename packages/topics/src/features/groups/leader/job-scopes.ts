@@ -7,6 +7,8 @@ type Results = JobResults['results']
 export interface JobFlows {
   /** Whether the record is a job of a flow that has not ended. */
   isAwaited(offset: number): boolean
+  /** Whether the record is a job of a flow that is known to count the group's parked jobs as failed. */
+  countsParked(offset: number, group: string): boolean
   /** The offset of the first job whose flow's home has yet to say that it may run, or Infinity. */
   readonly firstUnconfirmedJob: number
   /** Calls `changed` once, when that offset may have changed. */

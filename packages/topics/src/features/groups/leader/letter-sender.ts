@@ -20,6 +20,7 @@ import type { GroupsReplica } from '../reads/groups-replica.ts'
 import { LATE_DROP_LEVEL } from '../state/apply-letters.ts'
 import type { Letter } from '../state/consumer-change.ts'
 import { type ListedRecord, lacksLetter } from '../state/listed-records.ts'
+import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
 import type { JobScopes } from './job-scopes.ts'
 
 export interface LetterSenderOptions {
@@ -142,12 +143,16 @@ export class LetterSender {
 
   /** The parkings that need a letter, or may have to be dropped now. */
   #due(group: ConsumerGroupInfo): Parking[] {
-    const afterFlows = this.#undropped(group).filter(([offset]) => !this.#isAwaited(offset))
+    const afterFlows = this.#undropped(group).filter(([offset]) => !this.#staysForFlow(group, offset))
     return [...this.#parkings(group.id), ...afterFlows]
   }
 
-  #isAwaited(offset: number): boolean {
-    return this.#options.scopes.flows?.isAwaited(offset) === true
+  /** A flow that goes on without its parked jobs must not be stopped by the limit on their number. */
+  #staysForFlow({ id, name }: ConsumerGroupInfo, offset: number): boolean {
+    const { flows } = this.#options.scopes
+    if (flows?.isAwaited(offset) !== true) return false
+    const listed = this.#replica.machine.consumers.get(id)?.listed.size ?? 0
+    return listed < CONSUMER_LIMITS.openMax / 2 || !flows.countsParked(offset, name)
   }
 
   /** Gives each consumer group one entry, and schedules the next round. */
@@ -202,7 +207,7 @@ export class LetterSender {
     await invariants?.pause('dead letters are read, and not proposed')
     this.#inFlight = drafts
     try {
-      await commit(group, () => drafts.flatMap(draft => this.#letterOf(id, draft, drop) ?? []))
+      await commit(group, () => drafts.flatMap(draft => this.#letterOf(group, draft, drop) ?? []))
     } finally {
       this.#inFlight = []
     }
@@ -210,16 +215,16 @@ export class LetterSender {
   }
 
   /** Runs in the turn that proposes the letter. The purge of a later erasure waits for {@link holdsErased}. */
-  #letterOf(group: number, draft: Draft, drop: boolean): Letter | undefined {
+  #letterOf(group: ConsumerGroupInfo, draft: Draft, drop: boolean): Letter | undefined {
     const [offset, listed] = draft.parking
     const { consumers, erasures } = this.#replica.machine
-    if (consumers.get(group)?.listed.get(offset) !== listed) return undefined
+    if (consumers.get(group.id)?.listed.get(offset) !== listed) return undefined
     const parkedMs = listed.parkedMs ?? 0
     const records = offset < erasures.erasedBelow(draft.key) ? undefined : draft.records
-    const mayDrop = drop && records !== undefined && !this.#isAwaited(offset)
+    const mayDrop = drop && records !== undefined && !this.#staysForFlow(group, offset)
     if (lacksLetter(listed)) return { offset, parkedMs, records, drop: mayDrop }
     if (mayDrop && draft.hasFlow === true) return { offset, parkedMs, records: undefined, drop }
-    this.#staying.add(listed)
+    if (records === undefined || draft.hasFlow !== true) this.#staying.add(listed)
     return undefined
   }
 

@@ -76,9 +76,14 @@ export class ReportReceiver {
     // to forget them, and stale counts would block a new flow with the same id indefinitely.
     const ids = abandoned.map(({ id }) => id)
     if (ids.length > 0) await this.#term.propose({ case: 'forgetCounts', value: { sources: [{ source, ids }] } })
-    return flows.map(report =>
-      create(JobsAnswerSchema, stored.has(report) ? { state: this.#stateOf(report.id), isStored: true } : {}),
-    )
+    return flows.map(report => (stored.has(report) ? this.#storedAnswer(report.id) : create(JobsAnswerSchema)))
+  }
+
+  #storedAnswer(id: string): JobsAnswer {
+    const after = this.#term.tables.flows.waiting.get(id)?.after ?? []
+    const waitsForParked = (group: string): boolean => after.some(one => one.group === group && !one.countsParked)
+    const countingGroups = after.map(({ group }) => group).filter(group => !waitsForParked(group))
+    return create(JobsAnswerSchema, { state: this.#stateOf(id), isStored: true, countingGroups })
   }
 
   /** Drops a flow's job count reports that exist only in this leader's memory. */
