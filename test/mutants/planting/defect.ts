@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 
-type Package = 'raft-core' | 'log-store' | 'raft-node' | 'topics' | 'broker' | 'client' | 'cli'
+type Package = 'record' | 'raft-core' | 'log-store' | 'raft-node' | 'topics' | 'broker' | 'client' | 'cli'
 
 /** The folders whose sources are not in packages/NAME/src. */
 const FOLDERS = { simulation: 'packages/testkit/src/simulation', kv: 'examples/kv/src', test: 'test' } as const

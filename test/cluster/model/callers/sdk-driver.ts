@@ -112,7 +112,7 @@ export const sdkDriver: NewDriver = (scene, caller) => {
     async schedule({ topic: name, record, delayMs, times, isCron }, { signal, answer }) {
       const when =
         times === undefined ? { delayMs } : { times, ...(isCron ? { cron: EVERY_SECOND } : { everyMs: 1_000 }) }
-      answer.due = (await topic(name).schedule({ ...inputOf(record, name), ...when, signal })).due
+      answer.due = (await topic(name).schedule({ ...inputOf(record, name), id: record.id!, ...when, signal })).due
     },
     async cancel({ topic: name, id, key }, { signal, answer }) {
       answer.isCancelled = await topic(name).schedules.cancel({ id, key, signal })
