@@ -152,7 +152,20 @@ tests:
           - exp_labels: { severity: ticket, job: millrace, topic: jobs, group: billing }
             exp_annotations:
               summary: '7 records of jobs are parked in group billing'
-              description: '`millrace groups retry` redelivers them; `millrace groups drop` discards them.'
+              description: '`millrace groups keys` lists the keys that wait behind them. `millrace groups retry` redelivers them; `millrace groups drop` discards them.'
+  - interval: 1m
+    name: a parked job stops a partition
+    input_series:
+      - { series: 'millrace_group_parking_critical_partitions{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x4 1x4' }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: MillraceParkedJobsStopGroup, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: MillraceParkedJobsStopGroup
+        exp_alerts:
+          - exp_labels: { severity: page, job: millrace, topic: jobs, group: billing }
+            exp_annotations:
+              summary: 'Parked jobs stop group billing of jobs in 1 partitions, or soon will'
+              description: '`millrace groups keys` lists the keys that wait. `millrace groups retry` or `drop` frees them.'
   - interval: 1m
     name: dead letters that wait, and some that only pass
     input_series:

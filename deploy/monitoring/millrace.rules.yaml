@@ -306,7 +306,13 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ $value }} records of {{ $labels.topic }} are parked in group {{ $labels.group }}'
-          description: '`millrace groups retry` redelivers them; `millrace groups drop` discards them.'
+          description: '`millrace groups keys` lists the keys that wait behind them. `millrace groups retry` redelivers them; `millrace groups drop` discards them.'
+      - alert: MillraceParkedJobsStopGroup
+        expr: sum without (instance, pod, node, zone) (millrace_group_parking_critical_partitions) > 0
+        labels: { severity: page }
+        annotations:
+          summary: 'Parked jobs stop group {{ $labels.group }} of {{ $labels.topic }} in {{ $value }} partitions, or soon will'
+          description: '`millrace groups keys` lists the keys that wait. `millrace groups retry` or `drop` frees them.'
       # A letter normally waits for milliseconds, so most scrapes find none.
       - alert: MillraceLettersWait
         expr: sum without (instance, pod, node, zone) (millrace_group_waiting_letters) > 0

@@ -1,10 +1,11 @@
 /** The names of the reasons for which a key's records are not handed out. */
 import { BlockReason } from './gen/millrace/v1alpha1/groups_pb.ts'
 
-export type BlockReasonName = 'paused' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
+export type BlockReasonName = 'paused' | 'parked' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
 
 export const BLOCK_REASONS: Readonly<Record<BlockReasonName, BlockReason>> = {
   paused: BlockReason.PAUSED,
+  parked: BlockReason.PARKED,
   retry: BlockReason.RETRY,
   rate: BlockReason.RATE,
   failures: BlockReason.FAILURES,

@@ -5,6 +5,7 @@ import { appendAsNode } from '../core/append/append-as-node.ts'
 import { askIds } from '../core/append/find-ids.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import { askKept } from '../features/compaction/read-kept.ts'
+import { askPausedKeys } from '../features/groups/keys/key-pauses.ts'
 import { askOpenKeys } from '../features/groups/keys/open-keys.ts'
 import { askKeys } from '../features/keys/find-keys.ts'
 import { askOuterFlow, sendCloseJobs, sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
@@ -20,6 +21,7 @@ export function partitionPeers(context: () => BrokerContext): PartitionPeers {
     findKeys: (topic, partitions, keys) => askKeys(context(), topic, partitions, keys),
     findUnfinished: (topic, question) => askUnfinished(context(), topic, question),
     openKeys: (group, question) => askOpenKeys(context(), group, question),
+    pausedKeys: (group, partition) => askPausedKeys(context(), group, partition),
     transfer: request => sendTransfer(context(), request),
     reportJobs: request => sendJobsReport(context(), request),
     closeJobs: request => sendCloseJobs(context(), request),

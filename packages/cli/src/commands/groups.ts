@@ -161,6 +161,7 @@ const WITHOUT_WAITING = { connectTimeoutMs: 1 }
 function createCommand(terminal: Terminal): Command {
   const command = inGroup('create', 'create a group, or name its settings as a worker does')
   return addLetterOptions(addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, true))
+    .option('--pass-parked', GROUP_MEANINGS.passParked)
     .addOption(startOption())
     .addOption(orderOption())
     .action(async (topic: string, group: string, flags: CreateFlags) => {
@@ -180,6 +181,8 @@ function alterCommand(terminal: Terminal): Command {
   const command = inGroup('alter', 'change the retry settings, limits and dead letters of a group')
   return addLetterOptions(addFieldOptions(command, GROUP_FIELDS, GROUP_MEANINGS, false))
     .option('--no-dead-letters', 'send no more dead letters')
+    .option('--pass-parked', GROUP_MEANINGS.passParked)
+    .option('--no-pass-parked', 'let records that are parked from now on block their keys')
     .action(async (topic: string, group: string, flags: JsonFlags & LetterFlags) => {
       const settings = { ...namedFields(GROUP_FIELDS, flags), ...lettersOf(flags) }
       const altered = await withClient(flags, client => client.groups.alter(topic, group, settings))
@@ -210,6 +213,9 @@ function seekCommand(terminal: Terminal): Command {
       const columns = ['partition', 'from', 'to'].map(title => ({ title, align: 'right' as const }))
       const rows = sought.map(({ partition: number, from, to: now }) => [number, from, now].map(String))
       for (const line of tableLines(columns, rows)) terminal.print(line)
+      const kept = sought.reduce((sum, { kept: records = 0 }) => sum + records, 0)
+      if (kept > 0)
+        terminal.note(`unfinished records before that position that stay: ${kept}; drop or cancel ends them`)
       if (dryRun) terminal.note('nothing is changed yet: run it without --dry-run')
     })
 }

@@ -1,6 +1,6 @@
 /** Implements `millrace groups retry` and `drop`. With `--reason`, they first show which parked records match. */
 import type { Client, OpenRecord } from '@millrace/client'
-import { GroupService, unreadTombstoneWarnings } from '@millrace/proto'
+import { GroupService, groupChangeWarnings } from '@millrace/proto'
 import { reasonMatcher, reasonOf } from '@millrace/record'
 import type { ClusterTarget } from '../cluster/cluster-target.ts'
 import { change } from '../cluster/node-api.ts'
@@ -49,7 +49,7 @@ export async function releaseParked(
  * Selects by offset, so that exactly the listed records are released. Selecting by failure reason could match more:
  * older nodes treat reasons that differ only in numbers as equal.
  *
- * Calls the nodes without the SDK, which would warn of unread tombstones once for each request.
+ * Calls the nodes without the SDK, which would warn once for each request.
  */
 async function releaseListed(
   cluster: ClusterTarget,
@@ -59,6 +59,7 @@ async function releaseListed(
 ): Promise<number> {
   let released = 0
   let unreadTombstones = 0
+  let overtaken = 0
   try {
     for (const [partition, ofPartition] of Map.groupBy(records, record => record.partition)) {
       for (let at = 0; at < ofPartition.length; at += PAGE_SIZE) {
@@ -72,10 +73,11 @@ async function releaseListed(
         })
         released += answer.released
         unreadTombstones += answer.unreadTombstones
+        overtaken += answer.overtaken
       }
     }
   } finally {
-    for (const warning of unreadTombstoneWarnings({ topic, group }, { unreadTombstones }))
+    for (const warning of groupChangeWarnings({ topic, group }, { unreadTombstones, overtaken }))
       terminal.note(`warning: ${warning}`)
   }
   return released

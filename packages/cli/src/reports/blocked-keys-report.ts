@@ -9,6 +9,7 @@ import type { Terminal } from '../terminal/terminal.ts'
 
 const WAITS_FOR: Readonly<Record<BlockReasonName, string>> = {
   paused: 'a resume',
+  parked: 'its parked record',
   retry: 'a retry',
   rate: 'its rate',
   failures: 'fewer parked records',
@@ -49,7 +50,9 @@ export function printBlockedKeys(
     ageOf(pausedTime),
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)
-  if (keys.some(({ records }) => records === 0n))
+  if (keys.some(({ reason }) => blockReasonName(reason) === 'parked'))
+    terminal.note('millrace groups retry or drop frees the keys that wait for their parked records')
+  if (keys.some(({ records, key }) => records === 0n && key === undefined))
     terminal.note('waiting records, and with them the text of a key, are found only while the group has workers')
   if (more) terminal.note('there are more such keys: raise --count')
 }

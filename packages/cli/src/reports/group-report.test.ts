@@ -28,6 +28,7 @@ function partition(number: number, more: Partial<GroupPartition>): GroupPartitio
     parked: 0,
     removed: 0,
     deferred: 0,
+    parkedKeys: 0,
     pausedKeys: 0,
   }
   const lists = { members: [], failed: [], handedOutRecords: [], waitingRecords: [], parkedRecords: [] }
@@ -44,7 +45,7 @@ test('a group shows its members once, and parked, waiting and held records apart
   const group: GroupDescription = {
     ...{ topic: 'jobs', group: 'g', order: 'key', paused: false },
     ...{ attemptsMax: 10, backoffMinMs: 1_000, backoffMaxMs: 300_000, deathsMax: 3, ratePerSecond: 0.5 },
-    ...{ keyConcurrency: 0, keyRatePerSecond: 0 },
+    ...{ keyConcurrency: 0, keyRatePerSecond: 0, passParked: false },
     kafkaMembers: [],
     partitions: [
       partition(0, {
@@ -83,7 +84,7 @@ test('Kafka consumers are shown with their partitions, also one that has none', 
   const group: GroupDescription = {
     ...{ topic: 'jobs', group: 'g', order: 'key', paused: false },
     ...{ attemptsMax: 10, backoffMinMs: 1_000, backoffMaxMs: 300_000, deathsMax: 3, ratePerSecond: 0 },
-    ...{ keyConcurrency: 0, keyRatePerSecond: 0 },
+    ...{ keyConcurrency: 0, keyRatePerSecond: 0, passParked: false },
     kafkaMembers: [reader, { ...reader, member: 8, name: 'spare' }],
     partitions: [0, 1].map(number => partition(number, { members: [reader] })),
   }

@@ -29,7 +29,7 @@ export function printGroups(terminal: Terminal, groups: readonly ConsumerGroup[]
     group.group,
     group.order,
     ...NUMBERS.map(([name, { kind }]) => {
-      const value = formatQuantity(kind, group[name as Exclude<keyof GroupSettings, 'deadLetters'>])
+      const value = formatQuantity(kind, group[name as Exclude<keyof GroupSettings, 'deadLetters' | 'passParked'>])
       return name === 'backoffMinMs' ? `${value}–${formatDuration(group.backoffMaxMs)}` : value
     }),
     [
@@ -37,6 +37,7 @@ export function printGroups(terminal: Terminal, groups: readonly ConsumerGroup[]
       ...(group.ratePerSecond > 0 ? [`at most ${group.ratePerSecond}/s`] : []),
       ...(group.keyConcurrency > 0 ? [`${group.keyConcurrency} at a time per key`] : []),
       ...(group.keyRatePerSecond > 0 ? [`${group.keyRatePerSecond}/s per key`] : []),
+      ...(group.passParked ? ['keys pass parked records'] : []),
       ...(group.deadLetters
         ? [`dead letters to ${group.deadLetters.topic}${group.deadLetters.drop ? ', then dropped' : ''}`]
         : []),
@@ -79,8 +80,17 @@ export function printGroup(terminal: Terminal, group: GroupDescription, nowMs: n
   for (const partition of group.partitions) printProblems(terminal, partition)
   if (group.partitions.some(({ pausedKeys }) => pausedKeys > 0))
     terminal.print(`\nSome keys are paused: millrace groups keys ${group.topic} ${group.group} --paused`)
+  printParkedKeys(terminal, group)
   printMembers(terminal, group, nowMs)
   for (const state of ['parked', 'waiting', 'handedOut'] as const) printState(terminal, group, state, nowMs)
+}
+
+function printParkedKeys(terminal: Terminal, { topic, group, order, partitions }: GroupDescription): void {
+  const count = partitions.reduce((sum, { parkedKeys }) => sum + parkedKeys, 0)
+  if (count === 0) return
+  const what = formatCounted(count, order === 'partition' ? 'partition' : 'key')
+  const title = terminal.paint('yellow', `Parked records block ${what}`)
+  terminal.print(`\n${title} until you retry or drop them: millrace groups keys ${topic} ${group}`)
 }
 
 function printProblems(
@@ -227,4 +237,6 @@ export function printFoundRecord(terminal: Terminal, found: FoundRecord, nowMs: 
   else if ('offset' in found) terminal.print(recordLine(found, nowMs))
   else terminal.print(found.outcome ?? PLACES[found.state])
   if ('paused' in found) terminal.print('its key is paused')
+  if ('behindParked' in found)
+    terminal.print(`it waits behind the parked record at offset ${found.behindParked}: retry or drop that one`)
 }

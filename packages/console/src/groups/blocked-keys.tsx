@@ -26,6 +26,7 @@ const COLUMNS = [
 
 const WAITS_FOR: Readonly<Record<string, string>> = {
   BLOCK_REASON_PAUSED: 'you to resume it',
+  BLOCK_REASON_PARKED: 'you to retry or drop its parked record',
   BLOCK_REASON_RETRY: 'a retry',
   BLOCK_REASON_RATE: 'its rate',
   BLOCK_REASON_FAILURES: 'fewer parked records',

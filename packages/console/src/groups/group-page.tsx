@@ -67,9 +67,8 @@ export function GroupPage({ topic, group }: GroupName): VNode {
 }
 
 function mayHaveBlockedKeys({ group, partitions }: Described, { open }: GroupNumbers): boolean {
-  return (
-    group!.order !== 'CONSUMER_ORDER_PARTITION' && (open > 0 || partitions.some(({ pausedKeys }) => pausedKeys > 0))
-  )
+  if (partitions.some(({ pausedKeys, parkedKeys }) => pausedKeys + parkedKeys > 0)) return true
+  return group!.order !== 'CONSUMER_ORDER_PARTITION' && open > 0
 }
 
 /** Polls this consumer group's row in the group list. */

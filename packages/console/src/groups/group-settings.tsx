@@ -51,6 +51,8 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
     drop: settings!.deadLetters?.drop === true,
   })
   const [letters, setLetters] = useState(openedLetters)
+  const [passParked, setPassParked] = useState(settings!.passParked === true)
+  const [openedPassParked] = useState(passParked)
   const [isDeleting, setDeleting] = useState(false)
   const path = `topics/${pathOf(topic)}/groups/${pathOf(group)}`
   const edited = editedNames(opened, texts)
@@ -61,6 +63,8 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
   const letterFlags = deadLetters
     ? ['--dead-letters', letterTopic, ...(letters.drop ? ['--drop'] : [])]
     : ['--no-dead-letters']
+  const hasNewPassParked = passParked !== openedPassParked
+  const changes = { ...values, ...(hasNewLetters && { deadLetters }), ...(hasNewPassParked && { passParked }) }
   const input = (setting: keyof typeof SETTINGS) => ({
     value: texts[setting],
     onInput: (text: string) => setTexts(before => ({ ...before, [setting]: text })),
@@ -81,8 +85,9 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
         group,
         ...edited.flatMap(setting => [SETTINGS[setting].flag, wordOf(setting)]),
         ...(hasNewLetters ? letterFlags : []),
+        ...(hasNewPassParked ? [passParked ? '--pass-parked' : '--no-pass-parked'] : []),
       ]}
-      onSubmit={() => route('PATCH', path, hasNewLetters ? { ...values, deadLetters } : values)}
+      onSubmit={() => route('PATCH', path, changes)}
       onClose={onClose}
     >
       <p class="soft">{ORDERS[order]} That and its start stay as they are.</p>
@@ -102,6 +107,12 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
             <Field label="Concurrency of one key" {...input('keyConcurrency')} hint="Of all workers; 0: any number" />
           )}
         </div>
+      )}
+      {order !== 'CONSUMER_ORDER_NONE' && (
+        <label class="check">
+          <input type="checkbox" checked={passParked} onChange={() => setPassParked(!passParked)} />
+          Let later records pass a parked one
+        </label>
       )}
       <Field
         label="Topic for dead letters"

@@ -47,7 +47,10 @@ export function lagOf({ open, handedOut, waiting, parked }: GroupNumbers): numbe
 
 /** Whether records may be delayed on purpose. Only the consumer group's list row counts those. */
 export function mayDelay({ group, partitions }: Described): boolean {
-  return hasKeyLimits(group) || partitions.some(({ waiting, pausedKeys }) => waiting + pausedKeys > 0)
+  return (
+    hasKeyLimits(group) ||
+    partitions.some(({ waiting, pausedKeys, parkedKeys }) => waiting + pausedKeys + parkedKeys > 0)
+  )
 }
 
 /** @param row the consumer group's list row; needed if {@link mayDelay} */

@@ -13,7 +13,12 @@ import { type Warned, Warnings } from '../parts/warnings.tsx'
 import type { GroupName } from './group-name.ts'
 
 interface Sought extends Warned {
-  readonly partitions: readonly { readonly partition: number; readonly from: number; readonly to: number }[]
+  readonly partitions: readonly {
+    readonly from: number
+    readonly to: number
+    readonly kept?: number
+    readonly skipped?: number
+  }[]
 }
 
 interface MoveDialogProps {
@@ -69,7 +74,9 @@ export function MoveDialog({ name: { topic, group }, hasKafka, missing, onClose 
       {hasKafka && (
         <p class="warn">Stop the Kafka consumers of this group first, or their next commit undoes the move.</p>
       )}
-      <p class="soft">Records that workers have now are taken from them, and parked records are forgotten.</p>
+      <p class="soft">
+        Records that workers have now are taken from them. Parked records before that position stay parked.
+      </p>
     </FormDialog>
   )
 }
@@ -77,10 +84,15 @@ export function MoveDialog({ name: { topic, group }, hasKafka, missing, onClose 
 function consequence({ partitions }: Sought): string {
   const sum = (read: (partition: Sought['partitions'][number]) => number): number =>
     partitions.reduce((total, partition) => total + Math.max(0, read(partition)), 0)
-  const [again, skipped] = [sum(({ from, to }) => from - to), sum(({ from, to }) => to - from)]
+  const again = sum(({ from, to }) => from - to)
+  const skipped = sum(partition => partition.skipped ?? 0)
+  const kept = sum(partition => partition.kept ?? 0)
   const parts = [
     ...(again > 0 ? [`${counted(again, 'record')} ${again === 1 ? 'is' : 'are'} handled again`] : []),
     ...(skipped > 0 ? [`${counted(skipped, 'record')} ${skipped === 1 ? 'is' : 'are'} left out`] : []),
+    ...(kept > 0
+      ? [`${counted(kept, 'unfinished record')} before that position ${kept === 1 ? 'stays' : 'stay'}`]
+      : []),
   ]
   return parts.length === 0 ? 'The group is there already.' : `${parts.join(', and ')}.`
 }

@@ -9,6 +9,7 @@ export const GROUP_FIELDS = {
   ratePerSecond: { kind: 'number', min: 0, max: 1_000_000, fallback: 0, fractions: true },
   keyConcurrency: { kind: 'number', min: 0, max: 16_384, fallback: 0 },
   keyRatePerSecond: { kind: 'number', min: 0, max: 1_000_000, fallback: 0, fractions: true },
+  passParked: { kind: 'choice', choices: [true, false], fallback: false },
   paused: { kind: 'choice', choices: [true, false], fallback: false },
 } as const
 
@@ -21,5 +22,6 @@ export const GROUP_MEANINGS: Readonly<Record<keyof typeof GROUP_FIELDS, string>>
   ratePerSecond: 'records handed out per second; 0 sets no limit',
   keyConcurrency: 'records of one key that are handed out at a time, with the order none; 0 sets no limit',
   keyRatePerSecond: 'records of one key handed out per second; 0 sets no limit',
+  passParked: 'whether later records of a key pass its parked one, which a retry then runs out of order',
   paused: 'whether delivery is paused',
 }

@@ -487,7 +487,7 @@ function smallSizes(random: RandomStream): Record<Exclude<keyof typeof WORK_SIZE
     largeCredit: 4,
     scannedRecords: 3,
     deferredRecords: 3,
-    pausedRecords: 3,
+    stoppedOffsets: 6,
     queuedDeferredRecords: 4,
     letters: 2,
     letterBytes: 400,

@@ -40,6 +40,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'ConsumerGroupSettings.deaths_max': 'consumer groups with deathsMax',
   'ConsumerGroupSettings.key_concurrency': 'consumer groups with keyConcurrency',
   'ConsumerGroupSettings.key_rate_per_second': 'consumer groups with keyRatePerSecond',
+  'ConsumerGroupSettings.pass_parked': 'consumer groups with passParked',
   'ConsumerGroupSettings.rate_per_second': 'consumer groups with ratePerSecond',
   'FlowCondition.awaits_all': 'flows with after.jobs',
   'FlowCondition.counts_parked': 'flows with onParked',

@@ -32,8 +32,8 @@ export const WORK_SIZES = {
   deferredRecords: 4_096,
   /** Deferred records that a new leader queues before it lets other work run. */
   queuedDeferredRecords: 65_536,
-  /** Records with the hash of a paused key whose keys are read at a time. */
-  pausedRecords: 1_024,
+  /** Consecutive offsets among which a leader reads the keys of records with stopped hashes at a time. */
+  stoppedOffsets: 4_096,
   /** Dead letters per entry. */
   letters: 1_024,
   /** An entry of dead letters is full at this size. */

@@ -25,7 +25,7 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
   // group is created.
   groups: ({ groups }) => groups.size * MEMORY_SIZES.group,
   openRecords: ({ machine }) => machine.consumers.openBytes,
-  deferredRecords: ({ machine }) => machine.consumers.deferredBytes,
+  deferredRecords: ({ machine, groups }) => machine.consumers.deferredBytes + (groups.startedHost?.keyBytes ?? 0),
   members: ({ groups }) => groups.startedHost?.memberBytes ?? 0,
   erasures: ({ machine }) => machine.erasures.size * MEMORY_SIZES.erasure,
   keyIndexes: ({ keyIndex, core }) => keyIndex.memoryBytes + core.kept.memoryBytes,

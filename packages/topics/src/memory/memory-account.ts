@@ -38,7 +38,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   endedFlows: 'they are kept for a day, so give the nodes more memory',
   groups: 'delete unused consumer groups',
   openRecords: 'retry or drop parked records',
-  deferredRecords: 'resume or erase the blocked keys of consumer groups',
+  deferredRecords: 'resume the blocked keys of consumer groups, or retry or drop their parked records',
   keyIndexes: 'shorten the retention of topics with keys, or give the nodes more memory',
 }
 
@@ -137,9 +137,16 @@ export class MemoryAccount {
   /**
    * Whether this kind of replica state exceeds its share of the node's memory limit, even if the node is below that
    * limit. Used for evictable data.
+   * @param fraction compares with this part of the share
    */
-  exceedsShare(kind: string): boolean {
-    return this.#usedBytes() > 0 && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
+  exceedsShare(kind: string, fraction = 1): boolean {
+    return this.#usedBytes() > 0 && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT * fraction
+  }
+
+  /** Counts memory that a leader has just taken without a proposal, until the next measurement includes it. */
+  noteGrowth(kind: string, bytes: number): void {
+    this.#keptBytes += bytes
+    this.#byKind.set(kind, (this.#byKind.get(kind) ?? 0) + bytes)
   }
 
   /** Whether the node is at its memory limit although the given kind of replica state is within its share. */

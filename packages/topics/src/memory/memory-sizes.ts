@@ -45,6 +45,11 @@ export const MEMORY_SIZES = {
   deferredRecord: 20,
   deferredRow: 230,
   pausedKey: 400,
+  /** Bytes per key that a parked record blocks. */
+  parkedKey: 150,
+  /** Bytes on a leader per key whose records wait, and per key whose rate it remembers. */
+  blockedKey: 750,
+  keyRate: 60,
   /** Bytes per range of records that a consumer group has cancelled, dropped or lost to retention. */
   outcomeRange: 60,
   stream: 800,

@@ -73,6 +73,11 @@ export class PartitionHistory {
     return growth === undefined ? Number.POSITIVE_INFINITY : growth.timestamp + this.#switchMs
   }
 
+  /** How many partitions the topic had before this one was added; 0 if the topic began with it. */
+  countBefore(partition: number): number {
+    return this.#counts.findLast(count => count <= partition) ?? 0
+  }
+
   /** Whether the key was in the partition and is in another one now. */
   hasLeft(key: number, partition: number): boolean {
     return partitionOf(key, this.#counts.at(-1)!) !== partition && this.others(key, partition).length > 0

@@ -6,6 +6,7 @@ import { GroupLeader } from '../features/groups/changes/group-leader.ts'
 import { NO_OUTBOX } from '../features/groups/changes/job-results.ts'
 import type { Credit } from '../features/groups/changes/member-table.ts'
 import type { Settlement } from '../features/groups/changes/settlements.ts'
+import type { ReadKey } from '../features/groups/dispatch/stopped-keys.ts'
 import type { ChangePosition } from '../features/groups/state/consumer-change.ts'
 import { ConsumerGroupState } from '../features/groups/state/consumer-group-state.ts'
 import { NO_LOCK } from '../features/groups/tables/consumer-limits.ts'
@@ -29,7 +30,7 @@ export class OneMemberGroup {
   readonly removed: Set<number> = new Set()
   /** The offsets of the control records. */
   readonly control: Set<number> = new Set()
-  /** The digest of each record's key, for tests of pauses. */
+  /** The digest of each record's key, for tests of stopped keys. */
   digests: readonly (string | undefined)[] = []
   #nowMs = 0
   #fence = 0
@@ -90,9 +91,9 @@ export class OneMemberGroup {
       }
       const change = leader.nextChange()
       if (change === undefined) {
-        const unread = dispatcher.pauses.nextUnread(2)
+        const unread = dispatcher.stopped.nextUnread(2, keys.length)
         if (unread === undefined) return taken.sort((a, b) => a - b)
-        dispatcher.pauses.sort(unread.hash, new Map(unread.offsets.map(offset => [offset, this.digests[offset]])))
+        dispatcher.stopped.sort(unread, new Map(unread.offsets.map(offset => [offset, this.#keyAt(offset)])))
         continue
       }
       const at: ChangePosition = {
@@ -108,6 +109,11 @@ export class OneMemberGroup {
       leader.applied(change, effect)
       for (const { records } of effect.started) taken.push(...records.offsets())
     }
+  }
+
+  #keyAt(offset: number): ReadKey | undefined {
+    const digest = this.digests[offset]
+    return digest === undefined ? undefined : { offset, digest }
   }
 
   /** Acknowledges a record of the first hand-out, with a result for each of the partitions. */

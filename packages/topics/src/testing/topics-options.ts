@@ -27,6 +27,7 @@ export function noPeers(): TopicsOptions['peers'] {
     findKeys: unreachable,
     findUnfinished: unreachable,
     openKeys: unreachable,
+    pausedKeys: unreachable,
     transfer: unreachable,
     reportJobs: unreachable,
     closeJobs: unreachable,

@@ -66,7 +66,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
     onThisNode(groups.releaseMatching, releaseMatching, { limitMs: () => RELEASE_MS }),
     onThisNode(groups.releaseKey, releaseKey, { limitMs: () => RELEASE_MS }),
     pauseKey(),
-    onPartitionLeaders(groups.resumeKey, resumeKey),
+    resumeKey(),
     hidingTexts(onPartitionLeaders(groups.listBlockedKeys, listBlockedKeys), ({ keys }) => keys),
     onPartitionLeaders(groups.takeBack, takeBack),
     onPartitionLeaders(groups.cancelRecord, cancelRecord),

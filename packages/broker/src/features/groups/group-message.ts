@@ -42,7 +42,12 @@ export function groupMessage(topic: TopicInfo, group: ConsumerGroupInfo): Consum
     group: group.name,
     id: BigInt(group.id),
     order: CONSUMER_ORDERS[group.order],
-    settings: { ...fieldsIn(NUMBERS, group), paused: group.isPaused, deadLetters: group.deadLetters ?? {} },
+    settings: {
+      ...fieldsIn(NUMBERS, group),
+      paused: group.isPaused,
+      passParked: group.passParked === true,
+      deadLetters: group.deadLetters ?? {},
+    },
   })
 }
 
@@ -80,7 +85,8 @@ export function changedSettings(
   }
   checkKeyLimits(order, changed)
   const deadLetters = change?.deadLetters === undefined ? settings.deadLetters : letterSettings(change.deadLetters)
-  return { ...changed, isPaused: change?.paused ?? settings.isPaused, deadLetters }
+  const passParked = change?.passParked ?? settings.passParked === true
+  return { ...changed, isPaused: change?.paused ?? settings.isPaused, deadLetters, ...(passParked && { passParked }) }
 }
 
 function letterSettings({ topic, drop }: DeadLetters): GroupSettings['deadLetters'] {

@@ -19,6 +19,18 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
     read: ({ parked }) => parked,
   },
   {
+    name: 'millrace_group_parked_keys',
+    type: 'gauge',
+    help: 'Keys that wait until their parked records are retried or dropped.',
+    read: ({ parkedKeys }) => parkedKeys,
+  },
+  {
+    name: 'millrace_group_parking_critical_partitions',
+    type: 'gauge',
+    help: 'Partitions with such keys in which the group has the order partition, or blocked keys have used half of their memory.',
+    read: ({ parkingCritical }) => parkingCritical,
+  },
+  {
     name: 'millrace_group_waiting_letters',
     type: 'gauge',
     help: 'Dead letters that have not reached their topic.',

@@ -1,7 +1,7 @@
 /** Moves a consumer group to another position, releases its parked records, and takes records from its members. */
 import type { GroupService } from '@millrace/proto'
 import type { Partition, TopicInfo } from '@millrace/topics'
-import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import { type ConsumerGroupInfo, NO_LOCK } from '@millrace/topics/consumers'
 import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
@@ -25,10 +25,18 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
     const { group } = await findGroup(context, request)
     const to = await startOffset(partition, fromWirePosition(request.to))
     const { host } = partition.groups
+    const keepsOpen = request.to?.position.case !== 'latest' && (await host.hasReached(group, to))
     const from = cursorOf(group, partition)
-    const unreadTombstones = partition.erasures.unreadBy(group).filter(offset => offset < to).length
-    if (!request.dryRun) await host.seek(group, to)
-    return { partitions: [{ partition: partition.partition, from: BigInt(from), to: BigInt(to) }], unreadTombstones }
+    const state = host.state(group.id)
+    const unsettled = state?.unsettledBelow(to) ?? Math.max(0, to - from)
+    const parked = new Set(host.keepsParked ? parkedOffsets(state?.listed ?? new Map()).filter(at => at < to) : [])
+    const kept = keepsOpen ? unsettled : parked.size
+    const isSkipped = (offset: number): boolean => !keepsOpen && offset < to && !parked.has(offset)
+    const unreadTombstones = partition.erasures.unreadBy(group).filter(isSkipped).length
+    if (!request.dryRun) await host.seek(group, to, { keepsOpen })
+    const counts = { kept: BigInt(kept), skipped: BigInt(unsettled - kept) }
+    const sought = { partition: partition.partition, from: BigInt(from), to: BigInt(to), ...counts }
+    return { partitions: [sought], unreadTombstones }
   },
   join: answers => ({
     partitions: answers.flatMap(({ partitions }) => partitions ?? []),
@@ -46,13 +54,27 @@ export const releaseParked: PartitionMethod<Calls['releaseParked']> = {
     const wanted = new Set(request.offsets.map(Number))
     const offsets = wanted.size === 0 ? parked : parked.filter(offset => wanted.has(offset))
     const unread = new Set(request.drop ? partition.erasures.unreadBy(group) : [])
+    const overtaken = request.drop ? 0 : countPassed(partition, group, offsets)
     if (offsets.length > 0) await host.release(group, { offsets, drop: request.drop })
-    return { released: offsets.length, unreadTombstones: offsets.filter(offset => unread.has(offset)).length }
+    const unreadTombstones = offsets.filter(offset => unread.has(offset)).length
+    return { released: offsets.length, unreadTombstones, overtaken }
   },
   join: answers => ({
     released: answers.reduce((sum, { released = 0 }) => sum + released, 0),
     unreadTombstones: tombstonesIn(answers),
+    overtaken: answers.reduce((sum, { overtaken = 0 }) => sum + overtaken, 0),
   }),
+}
+
+/** Counts the parked records that have a place in their key's order, and have let later records pass. */
+function countPassed({ groups }: Partition, group: ConsumerGroupInfo, offsets: readonly number[]): number {
+  const state = groups.host.state(group.id)
+  const blocking = groups.blocking(group)
+  return offsets.filter(offset => {
+    const { lock, blocksKey } = state!.listed.get(offset)!
+    const blocks = blocksKey === true && blocking !== undefined
+    return lock !== NO_LOCK && !blocks && state!.past.end > offset + 1
+  }).length
 }
 
 function tombstonesIn(answers: readonly { readonly unreadTombstones?: number | undefined }[]): number {

@@ -25,6 +25,9 @@ export interface GroupTotals {
   /** Records whose redelivery is delayed, plus later records of the same keys. */
   delayed: number
   parked: number
+  parkedKeys: number
+  /** Partitions that parked records have stopped, or are about to stop. */
+  parkingCritical: number
   removed: number
   lettersWaiting: number
   heldBack: number
@@ -114,6 +117,8 @@ function emptyTotals(
     isPaused,
     partitions: 0,
     unbegun: 0,
+    parkedKeys: 0,
+    parkingCritical: 0,
     lettersWaiting: 0,
     heldBack: 0,
     stopped: 0,
@@ -131,6 +136,8 @@ function add(totals: GroupTotals, one: GroupProgress, oldestMs: number = Number.
   totals.waiting += one.waiting
   totals.delayed += one.delayed
   totals.parked += one.parked
+  totals.parkedKeys += one.parkedKeys
+  totals.parkingCritical += Number(one.isParkingCritical)
   totals.removed += one.removed
   totals.lettersWaiting += one.lettersWaiting
   totals.heldBack += Number(one.isHeldBack)

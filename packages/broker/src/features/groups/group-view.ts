@@ -121,6 +121,7 @@ async function partitionView(
   const isWindowStuck = partition.groups.isWindowStuck(group.id)
   view.full = state.roomForNew <= 0 || isWindowStuck
   view.deferred = BigInt(state.past.deferred.size)
+  view.parkedKeys = partition.groups.blocking(group)?.size ?? 0
   view.pausedKeys = state.paused.size
   view.lettersWaiting = partition.groups.letters.waiting(group)
   if (view.lettersWaiting > 0) view.lettersReason = lettersReason(partition, group.id)

@@ -16,6 +16,7 @@ interface Released {
   readonly released: number
   readonly more: boolean
   readonly unreadTombstones: number
+  readonly overtaken: number
 }
 
 /** Page size for listing parked records. */
@@ -51,6 +52,7 @@ async function release(context: BrokerContext, request: Matching, { access, sign
   access?.require(Permission.MANAGE, topic, group)
   let released = 0
   let unreadTombstones = 0
+  let overtaken = 0
   try {
     for (const [partition, offsets] of found) {
       const named = { topic, group, partition, offsets }
@@ -61,11 +63,12 @@ async function release(context: BrokerContext, request: Matching, { access, sign
       const answer = await context.call(GroupService.method.releaseParked, { ...named, drop }, { signal })
       released += answer.released
       unreadTombstones += answer.unreadTombstones
+      overtaken += answer.overtaken
     }
   } catch (error) {
     throw released === 0 || waiting ? error : partlyReleased(toMillraceError(error), released)
   }
-  return { released, more, unreadTombstones }
+  return { released, more, unreadTombstones, overtaken }
 }
 
 /**

@@ -11,7 +11,7 @@ import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 import { findGroup } from './group-admin.ts'
 import { cursorOf, startOf } from './group-moves.ts'
 import { holdersOf } from './group-view.ts'
-import { addKeys, hasPausedKey } from './keys/record-keys.ts'
+import { addKeys, hasPausedKey, parkedBefore } from './keys/record-keys.ts'
 import { openRecordAt, openRecordMessage, recordInTransit } from './open-records.ts'
 import { frameOf } from './record-timestamp.ts'
 
@@ -77,6 +77,7 @@ async function stateOf(partition: Partition, group: ConsumerGroupInfo, offset: n
     return { place: RecordPlace.DONE, outcome: RECORD_OUTCOMES.cancelled }
   const known = host.state(group.id)
   const hasPause = known !== undefined && !known.isSettled(offset) && (await hasPausedKey(partition, known, offset))
+  const parked = known?.isFree(offset) === true ? await parkedBefore(partition, group, offset) : undefined
   const state = host.state(group.id)
   const paused = hasPause && state?.isSettled(offset) === false
   const job = state?.isSettled(offset) ? host.inTransit(group.id).get(offset) : undefined
@@ -89,7 +90,13 @@ async function stateOf(partition: Partition, group: ConsumerGroupInfo, offset: n
   const place = placeOf(offset, partition, group, state)
   const before = place === RecordPlace.AHEAD ? recordsBefore(offset, partition, group, state) : 0
   const outcome = state?.knownOutcomeOf(offset)
-  return { place, before: BigInt(before), paused, ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }) }
+  return {
+    place,
+    before: BigInt(before),
+    paused,
+    ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }),
+    ...(place === RecordPlace.AHEAD && parked !== undefined && { behindParked: BigInt(parked) }),
+  }
 }
 
 /** Spares a waiting caller the second for which a settlement may be queued. If the commit is slow, the caller asks again. */

@@ -54,7 +54,7 @@ const PLACES = {
 }
 
 /** Renders one record's state in a consumer group. */
-export function foundJson({ place, before, record, outcome, paused }: FindRecordResponse): object {
+export function foundJson({ place, before, record, outcome, paused, behindParked }: FindRecordResponse): object {
   const pause = paused && { paused }
   if (record !== undefined) return { ...recordJson(record), ...pause }
   const state = nameIn(PLACES, place)
@@ -62,6 +62,7 @@ export function foundJson({ place, before, record, outcome, paused }: FindRecord
     state,
     outcome: outcomeName(outcome),
     ...(place === RecordPlace.AHEAD && { before: Number(before), ...pause }),
+    ...(behindParked !== undefined && { behindParked: Number(behindParked) }),
   }
 }
 

@@ -43,6 +43,11 @@ export interface GroupSettings {
   readonly keyRatePerSecond?: number | undefined
   /** Sends a dead letter for each parked record. Needs `append` for their topic, and feature level 22. Default `null` (none). */
   readonly deadLetters?: DeadLetters | null | undefined
+  /**
+   * Lets the later records of a key pass its parked one, which `groups.retry` then runs out of order. Default false: they
+   * wait until it is retried or dropped. Needs feature level 23.
+   */
+  readonly passParked?: boolean | undefined
 }
 
 export interface NewGroupOptions extends GroupSettings {

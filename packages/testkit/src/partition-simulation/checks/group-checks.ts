@@ -48,7 +48,7 @@ export class GroupChecks implements HandlerObserver {
   readonly #succeeded = new Set<string>()
   /** Records whose handler failed, by member and offset. */
   readonly #failed = new Set<string>()
-  /** Records that were parked: later ones of their key need not wait for them any more. */
+  /** Records that were parked without blocking their key: later ones need not wait for them any more. */
   readonly #parked = new Set<number>()
   /** From here on by fence and offset: what committed entries have handed out, and what of that has not ended. */
   readonly #handedOut = new Set<string>()
@@ -173,7 +173,7 @@ export class GroupChecks implements HandlerObserver {
     return false
   }
 
-  /** Earlier records of the key that are not settled, parked or removed. */
+  /** Earlier records of the key that are not settled, passed or removed. */
   #openBefore({ offset, lock }: HeldRecord): readonly number[] {
     const { state } = this
     const found: number[] = []
@@ -186,10 +186,10 @@ export class GroupChecks implements HandlerObserver {
   }
 
   /** Records are handled again. */
-  #beginAgain(): void {
+  #beginAgain(from = 0): void {
     this.#succeeded.clear()
     this.#failed.clear()
-    this.#parked.clear()
+    for (const offset of this.#parked) if (offset >= from) this.#parked.delete(offset)
     this.#cancelled.clear()
   }
 
@@ -197,7 +197,7 @@ export class GroupChecks implements HandlerObserver {
     const { change, effect } = applied
     this.#world.trace?.(`  ${JSON.stringify(change, (name, value) => (name === 'results' ? value.length : value))}`)
     if (change.seek !== undefined) {
-      this.#beginAgain()
+      this.#beginAgain(change.seek)
       for (const name of this.#held) this.#sought.set(name, change.epoch)
     }
     for (const { member, record } of this.#running.values()) {
@@ -224,7 +224,7 @@ export class GroupChecks implements HandlerObserver {
       invariant(outcome !== 'done' || this.#succeeded.has(name), 'what is settled as done was handled', () => name)
       this.#held.delete(name)
       this.#takenMs.set(name, nowMs)
-      if (outcome === 'parked') this.#parked.add(offset)
+      if (outcome === 'parked' && this.state!.listed.get(offset)?.blocksKey !== true) this.#parked.add(offset)
       if (outcome === 'died' || (outcome === 'returned' && !isRobbed)) this.#givenUp.add(name)
     }
     if (!member.isOld && member.hasJoined(term) && !isRobbed) this.#checkBlame(member, ended)

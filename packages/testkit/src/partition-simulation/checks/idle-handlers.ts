@@ -84,6 +84,7 @@ function free({ nowMs, term, members, state, stored, running }: Situation): read
     }
   }
   for (const { lock } of state.lockedByCancel.values()) seen.add(lock)
+  for (const [lock] of state.blocking.all()) seen.add(lock)
   seen.delete(0)
   const found: number[] = []
   for (let offset = 0; offset < stored.length; offset++) {

@@ -185,6 +185,8 @@ export class SimProcess {
       findUnfinished: (_, question) =>
         peers.callLeader(question.partition, to => to.schedules.findUnfinished(question)),
       openKeys: (group, question) => peers.callLeader(question.partition, to => to.consumers.openKeys(group, question)),
+      pausedKeys: ({ id }, partition) =>
+        peers.callLeader(partition, async to => [...(to.consumers.state(id)?.paused.all() ?? [])]),
       transfer: async request => {
         if (world.hasFaults && world.random.chance(SLOW_TRANSFERS_SHARE))
           await world.sleep(world.random.int(SLOW_TRANSFER_MS))

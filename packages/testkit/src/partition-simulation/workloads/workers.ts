@@ -246,7 +246,11 @@ export class Workers implements Workload {
     const toStart = world.random.chance(0.4)
     for (const partition of partitions) {
       const offset = toStart ? 0 : world.random.int(partition.records.length + 1)
-      world.after(world.random.int(300), () => this.#operate(partition, to => to.consumers.seek(this.#group, offset)))
+      const seek = async ({ consumers }: SimReplica): Promise<void> => {
+        const keepsOpen = await consumers.hasReached(this.#group, offset)
+        await consumers.seek(this.#group, offset, { keepsOpen })
+      }
+      world.after(world.random.int(300), () => this.#operate(partition, seek))
     }
   }
 }

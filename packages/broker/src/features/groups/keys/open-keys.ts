@@ -19,16 +19,21 @@ export async function askOpenKeys(
   group: ConsumerGroupInfo,
   question: KeyQuery,
 ): Promise<KeyAnswer> {
-  const topic = context.topics.list().find(({ id }) => id === group.topicId)
-  if (topic === undefined)
-    throw new MillraceError('UNKNOWN_TOPIC', `the topic of consumer group ${group.name} was deleted`)
   const { partition, keys, from, times } = question
-  const names = { topic: topic.name, group: group.name }
+  const names = namesOf(context, group)
   const order = Number.isFinite(from) ? { from, times: times.map(BigInt) } : {}
   const deadline = performance.now() + ANSWER_TIMEOUT_MS
   const request = { ...names, partition, keys: [...keys], ...order }
   const response = await context.call(GroupService.method.openKeys, request, { deadline })
   return response.inOrder ? orderedAnswer(response) : olderAnswer(response, question)
+}
+
+/** @throws MillraceError UNKNOWN_TOPIC if the topic was deleted */
+export function namesOf({ topics }: BrokerContext, group: ConsumerGroupInfo): { topic: string; group: string } {
+  const topic = topics.list().find(({ id }) => id === group.topicId)
+  if (topic === undefined)
+    throw new MillraceError('UNKNOWN_TOPIC', `the topic of consumer group ${group.name} was deleted`)
+  return { topic: topic.name, group: group.name }
 }
 
 export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {

@@ -2,7 +2,7 @@
 import { ConsumerGroupChangeSchema, type OpenRecord as OpenRecordMessage } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
-import { type ConsumerGroupInfo, type ConsumerGroupState, keyIdOf } from '@millrace/topics/consumers'
+import { type ConsumerGroupInfo, type ConsumerGroupState, keyIdOf, PARTITION_LOCK } from '@millrace/topics/consumers'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import type { HandledCall } from '../../../core/cluster/node-call.ts'
 import type { OpenRecord } from '../open-records.ts'
@@ -26,20 +26,27 @@ export function assertKeyCalls({ topics }: BrokerContext): void {
   topics.level.assert(KEYS)
 }
 
+/** What a list shows of a record. */
+export interface ListedKey {
+  readonly key: Uint8Array | undefined
+  readonly timeMs: number | undefined
+}
+
 /**
- * The keys to list, by offset. There are none while an earlier node might pass them on to any caller.
+ * The keys and timestamps to list, by offset. There are none while an earlier node might pass them on to any caller.
  * @param deadline no read begins after this time
  */
 export async function listedKeys(
   { groups }: Partition,
   offsets: readonly number[],
   deadline: number = Number.POSITIVE_INFINITY,
-): Promise<ReadonlyMap<number, Uint8Array>> {
-  const keys = new Map<number, Uint8Array>()
+): Promise<ReadonlyMap<number, ListedKey>> {
+  const keys = new Map<number, ListedKey>()
   if (!groups.hasKeyCalls || performance.now() >= deadline) return keys
   await readInParts(offsets, async part => {
-    for await (const [offset, key] of groups.readKeys(part, true)) {
-      if (key != null && key.length <= LISTED_KEY_BYTES_MAX) keys.set(offset, key)
+    for await (const [offset, key, timeMs] of groups.readKeys(part, true)) {
+      const isListed = key != null && key.length <= LISTED_KEY_BYTES_MAX
+      if (key !== undefined) keys.set(offset, { key: isListed ? key : undefined, timeMs })
       if (performance.now() >= deadline) return
     }
   })
@@ -66,7 +73,7 @@ export async function addKeys(
   const offsetOf = ({ record }: OpenRecordMessage): number => Number(record!.offset)
   const keys = await listedKeys(partition, records.map(offsetOf), deadline)
   for (const record of records) {
-    const key = keys.get(offsetOf(record))
+    const key = keys.get(offsetOf(record))?.key
     if (key !== undefined) record.key = key
   }
 }
@@ -101,4 +108,22 @@ export async function hasPausedKey(
   if (paused.size === 0) return false
   for await (const [, key] of groups.readKeys([offset], true)) if (key != null && paused.has(keyIdOf(key))) return true
   return false
+}
+
+/** The offset of the parked record that blocks this one. Undefined if there is none, or the record cannot be read. */
+export async function parkedBefore(
+  { groups }: Partition,
+  group: ConsumerGroupInfo,
+  offset: number,
+): Promise<number | undefined> {
+  const blocking = groups.blocking(group)
+  if (blocking === undefined) return undefined
+  const earlierOf = (lock: number): readonly number[] => blocking.of(lock)?.filter(parked => parked < offset) ?? []
+  if (group.order === 'partition') return earlierOf(PARTITION_LOCK)[0]
+  for await (const [, key] of groups.readKeys([offset], true)) {
+    if (key == null) return undefined
+    for await (const [parked, other] of groups.readKeys(earlierOf(keyIdOf(key).hash), true))
+      if (other == null || Buffer.compare(other, key) === 0) return parked
+  }
+  return undefined
 }

@@ -4,9 +4,9 @@ import {
   ConsoleService,
   decodeHeaders,
   GroupService,
+  groupChangeWarnings,
   type ReadRecord,
   type StartPosition,
-  unreadTombstoneWarnings,
 } from '@millrace/proto'
 import {
   definedOnly,
@@ -103,7 +103,10 @@ export async function createGroupRoute(route: RouteCall): Promise<void> {
     start: positionOf('start', body.start),
     order: CONSUMER_ORDERS[body.order ?? GROUP_FIELDS.order.fallback],
     namesOrder: body.order !== undefined,
-    settings: { ...fieldsIn(numbersOf(GROUP_FIELDS), body), ...definedOnly({ deadLetters: body.deadLetters }) },
+    settings: {
+      ...fieldsIn(numbersOf(GROUP_FIELDS), body),
+      ...definedOnly({ deadLetters: body.deadLetters, passParked: body.passParked }),
+    },
   }
   const { group, created } = await call(groups.createGroup, { topic, group: groupName, options })
   sendJson(response, created ? 201 : 200, { created, ...groupJson(group!) })
@@ -186,12 +189,14 @@ export async function seekRoute(route: RouteCall): Promise<void> {
     partitions?.length === 0 ? { partitions: [], unreadTombstones: 0 } : await call(groups.seekGroup, request)
   sendJson(response, 200, {
     dryRun,
-    partitions: sought.partitions.map(({ partition, from, to: now }) => ({
+    partitions: sought.partitions.map(({ partition, from, to: now, kept, skipped }) => ({
       partition,
       from: Number(from),
       to: Number(now),
+      ...(kept > 0n && { kept: Number(kept) }),
+      ...(skipped > 0n && { skipped: Number(skipped) }),
     })),
-    ...warningsJson(unreadTombstoneWarnings(request, sought)),
+    ...warningsJson(groupChangeWarnings(request, sought)),
   })
 }
 
@@ -240,7 +245,7 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
     // Skip the call for an empty list, which ReleaseParked would read as all records.
     const answer =
       offsets?.length === 0 ? { released: 0, unreadTombstones: 0 } : await call(groups.releaseParked, request)
-    sendJson(response, 200, { released: answer.released, ...warningsJson(unreadTombstoneWarnings(request, answer)) })
+    sendJson(response, 200, { released: answer.released, ...warningsJson(groupChangeWarnings(request, answer)) })
     return
   }
   if (offsets !== undefined && (offsets.length > 0 || key !== undefined)) {
@@ -256,7 +261,7 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
     ? call(groups.releaseMatching, request)
     : call(groups.releaseKey, { ...request, ...ofKey }))
   const { released, more } = answer
-  sendJson(response, 200, { released, more, ...warningsJson(unreadTombstoneWarnings({ topic, group }, answer)) })
+  sendJson(response, 200, { released, more, ...warningsJson(groupChangeWarnings({ topic, group }, answer)) })
 }
 
 const takeBackSchema = v.object({ ...some, member: v.optional(numberOf('member'), 0) })

@@ -2,10 +2,10 @@
 import {
   type FindRecordResponse,
   GroupService,
+  groupChangeWarnings,
   LogService,
   OpenRecordState,
   RecordPlace,
-  unreadTombstoneWarnings,
 } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
@@ -51,7 +51,7 @@ export async function cancelRoute(route: RouteCall): Promise<void> {
   if (job === undefined) return sendJson(response, 200, { cancelled: false })
   const { partition, offset } = job
   const answer = await call(groups.cancelRecord, { topic, group, partition, offset: BigInt(offset) })
-  const warnings = unreadTombstoneWarnings({ topic, group }, answer)
+  const warnings = groupChangeWarnings({ topic, group }, answer)
   sendJson(response, 200, { partition, offset, cancelled: answer.cancelled, ...warningsJson(warnings) })
 }
 

@@ -6,10 +6,10 @@ import { type ListedKey, numberOf, withKey } from './open-records.ts'
 /** A key whose records wait. The key is read from the first of them, so a paused key without records has none. */
 export interface BlockedKey extends ListedKey {
   /**
-   * The records wait for a resume, the retry of an earlier record, the key's rate, fewer failures of the key, its
-   * older records in another partition, or a handler.
+   * The records wait for a resume, an operator's retry or drop of a parked record, the retry of an earlier record, the
+   * key's rate, fewer failures of the key, its older records in another partition, or a handler.
    */
-  readonly reason: 'paused' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
+  readonly reason: 'paused' | 'parked' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
   /** Number of records that wait, as far as the leaders have read the log for the group's workers. Cancelled ones may count. */
   readonly records: number
   /** When the first of these records was appended, in milliseconds since 1970. */

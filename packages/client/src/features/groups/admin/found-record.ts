@@ -13,9 +13,9 @@ export interface RecordName {
 export type FoundRecord =
   /**
    * The record has not been handed out yet. `before` counts the unfinished records that precede it in its partition.
-   * `paused` is set while the record's key is paused.
+   * `paused` is set while the record's key is paused, and `behindParked` is the offset of the parked record for which it waits.
    */
-  | { readonly state: 'ahead'; readonly before: number; readonly paused?: true }
+  | { readonly state: 'ahead'; readonly before: number; readonly paused?: true; readonly behindParked?: number }
   /** The record is held by a member, has results in transit, awaits redelivery, or is parked. */
   | (OpenRecord & { readonly paused?: true })
   /** The record will not be redelivered; an erased one is `cancelled`. `outcome` is absent if the node does not know it. */
@@ -43,10 +43,12 @@ export async function* followRecord(
   }
 }
 
-export function foundRecord({ place, before, record, outcome: wire, paused }: FindRecordResponse): FoundRecord {
+export function foundRecord(found: FindRecordResponse): FoundRecord {
+  const { place, before, record, outcome: wire, paused, behindParked } = found
   const pause = paused ? { paused } : {}
   if (record !== undefined) return Object.assign(openRecord(record), pause)
-  if (place === RecordPlace.AHEAD) return { state: 'ahead', before: Number(before), ...pause }
+  const parking = behindParked === undefined ? {} : { behindParked: Number(behindParked) }
+  if (place === RecordPlace.AHEAD) return { state: 'ahead', before: Number(before), ...pause, ...parking }
   const outcome = outcomeName(wire)
   return { state: place === RecordPlace.REMOVED ? 'removed' : 'done', ...(outcome && { outcome }) }
 }

@@ -1,9 +1,9 @@
 /** Consumer group administration. Any node accepts these calls. */
 
 import {
+  groupChangeWarnings,
   orderName,
   type StartPosition,
-  unreadTombstoneWarnings,
   type ConsumerGroup as WireGroup,
   type GroupPartition as WirePartition,
 } from '@millrace/proto'
@@ -54,8 +54,10 @@ import {
 import { type WaitOptions, waitForJob } from './wait-for-job.ts'
 import { type GatherOptions, wholeAnswer } from './whole-answer.ts'
 
-/** The numeric settings, with defaults filled in. Mapping over `keyof` keeps their docstrings. */
-type StoredSettings = { readonly [Name in keyof Omit<GroupSettings, 'deadLetters'>]-?: number }
+/** The settings, with defaults filled in. Mapping over `keyof` keeps their docstrings. */
+type StoredSettings = {
+  readonly [Name in keyof Omit<GroupSettings, 'deadLetters'>]-?: NonNullable<GroupSettings[Name]>
+}
 
 /** A consumer group and its settings. */
 export interface ConsumerGroup extends StoredSettings {
@@ -113,6 +115,8 @@ export interface GroupPartition {
   readonly deferred: number
   /** Set if `full` is due to these records: the key that has most of them. */
   readonly blockingKey?: BlockedKey
+  /** Number of keys that wait until their parked records are retried or dropped. With `order: 'partition'`, 1 stands for all. */
+  readonly parkedKeys: number
   /** Number of keys that are paused in this partition. */
   readonly pausedKeys: number
   /** Number of dead letters that have not reached their topic. */
@@ -156,6 +160,8 @@ export interface SoughtPartition {
   readonly partition: number
   readonly from: number
   readonly to: number
+  /** Number of records before `to` that stay unfinished, such as parked ones. Absent if there are none. */
+  readonly kept?: number
 }
 
 /** Selects records by partition and offset. */
@@ -191,7 +197,7 @@ export interface ReleaseOptions extends ParkedOptions {
   readonly drop?: boolean | undefined
 }
 
-const SETTINGS = [...Object.keys(numbersOf(GROUP_FIELDS)), 'deadLetters']
+const SETTINGS = [...Object.keys(numbersOf(GROUP_FIELDS)), 'deadLetters', 'passParked']
 const PARKED = ['partition', 'offsets', 'key', 'reason', 'parkedBefore', 'max', 'signal']
 /** The other properties of appended, received and listed records, which `retry` ignores. */
 const RECORD = [
@@ -411,8 +417,9 @@ export class GroupAdmin {
   }
 
   /**
-   * Moves the consumer group's position forwards or backwards, and revokes the records that members hold. Warns if the
-   * group skips the tombstone of an erased key.
+   * Moves the consumer group's position forwards or backwards, and revokes the records that members hold. A seek ends no
+   * parked record, and skips others only at `'latest'` or in a backlog. Warns if the group skips the tombstone of an erased
+   * key.
    *
    * @param to `'earliest'`, `'latest'`, `{ time }`, an `{ offset }` for every selected partition, or a record (for its
    * partition only)
@@ -431,12 +438,15 @@ export class GroupAdmin {
     for (const partition of partitions) checkNumber('partition', partition)
     const request = { topic, group, to: seekPosition(to), partitions: [...partitions], dryRun }
     const answer = await this.#directory.change(({ groups }, call) => groups.seekGroup(request, call), signal)
-    warnOfTombstones(request, answer)
-    return answer.partitions.map(({ partition, from, to: now }) => ({ partition, from: Number(from), to: Number(now) }))
+    warnOfChange(request, answer)
+    return answer.partitions.map(({ partition, from, to: now, kept }) => {
+      return { partition, from: Number(from), to: Number(now), ...(kept > 0n && { kept: Number(kept) }) }
+    })
   }
 
   /**
-   * Redelivers parked records: all, a selection, or one that is named by its `partition` and `offset`.
+   * Redelivers parked records: all, a selection, or one that is named by its `partition` and `offset`. Their
+   * keys continue behind them. Warns if later records were allowed to pass one.
    * @returns the number of records
    */
   async retry(
@@ -467,7 +477,8 @@ export class GroupAdmin {
   }
 
   /**
-   * Drops parked records, so that they are never redelivered. Warns if one is the tombstone of an erased key.
+   * Drops parked records, so that they are never redelivered, and their keys continue. Warns if one is the tombstone of
+   * an erased key.
    * @returns the number of records
    */
   drop(topic: string, group: string, options: ParkedOptions | MatchingOptions = {}): Promise<number> {
@@ -508,7 +519,7 @@ export class GroupAdmin {
     const { request } = job
     const cancel = () => this.#directory.callOnce(({ groups }, call) => groups.cancelRecord(request, call), signal)
     const answer = await this.#directory.runQueued(topic, request.partition, cancel, signal)
-    warnOfTombstones(request, answer)
+    warnOfChange(request, answer)
     return answer.cancelled
   }
 
@@ -593,19 +604,19 @@ export class GroupAdmin {
     const key = wireKey(options as MatchingOptions)
     if (key !== undefined || reason !== undefined || parkedBefore !== undefined || max !== undefined) {
       const matched = { ...what, ...wireMatching(options) }
-      const answer = await this.#directory.callOnce<{ released: number; unreadTombstones: number }>(
+      const answer = await this.#directory.callOnce<{ released: number; unreadTombstones: number; overtaken: number }>(
         ({ groups }, call) =>
           key ? groups.releaseKey({ ...matched, key }, call) : groups.releaseMatching(matched, call),
         signal,
       )
-      warnOfTombstones(what, answer)
+      warnOfChange(what, answer)
       return answer.released
     }
     const request = { ...what, ...wireRecords(options) }
     // On the wire, an empty offset list would select all records.
     if (offsets?.length === 0) return 0
     const answer = await this.#directory.change(({ groups }, call) => groups.releaseParked(request, call), signal)
-    warnOfTombstones(what, answer)
+    warnOfChange(what, answer)
     return answer.released
   }
 
@@ -616,8 +627,8 @@ export class GroupAdmin {
   }
 }
 
-function warnOfTombstones(...call: Parameters<typeof unreadTombstoneWarnings>): void {
-  for (const warning of unreadTombstoneWarnings(...call)) warn(warning)
+function warnOfChange(...call: Parameters<typeof groupChangeWarnings>): void {
+  for (const warning of groupChangeWarnings(...call)) warn(warning)
 }
 
 function isRecord(options: unknown): options is RecordName {
@@ -725,6 +736,7 @@ function partitionOf(partition: WirePartition): GroupPartition {
     full: partition.full,
     deferred: Number(partition.deferred),
     ...(partition.blockingKey && { blockingKey: blockedKey(partition.blockingKey) }),
+    parkedKeys: partition.parkedKeys,
     pausedKeys: partition.pausedKeys,
     lettersWaiting: partition.lettersWaiting,
     ...(partition.lettersReason && { lettersReason: partition.lettersReason }),

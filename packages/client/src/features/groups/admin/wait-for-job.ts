@@ -43,9 +43,7 @@ export async function waitForJob(
     }
   }
   const limit = timeLimit(checkNumber('timeoutMs', timeoutMs), () => {
-    const why =
-      cause?.message ??
-      (last ? `it is ${last.state}${'paused' in last ? ', and its key is paused' : ''}` : 'no node has answered')
+    const why = cause?.message ?? (last ? stateText(last) : 'no node has answered')
     const message = `the job has not ended in group ${name.group} of ${name.topic} within ${timeoutMs} ms: ${why}`
     controller.abort(
       new MillraceError('WAIT_TIMEOUT', message, { cause, details: { ...name, ...(last && { state: last.state }) } }),
@@ -89,4 +87,10 @@ function notDone(name: GroupName, found: FoundRecord | undefined): MillraceError
     })
   if (outcome === undefined) return failure('the job has ended, and its outcome is not known', { state })
   return failure(`the job was ${outcome === 'dropped' ? 'parked and dropped' : outcome}`, { state, outcome })
+}
+
+function stateText(found: FoundRecord): string {
+  if ('behindParked' in found)
+    return `it waits behind the parked job at offset ${found.behindParked}, until groups.retry or groups.drop`
+  return `it is ${found.state}${'paused' in found ? ', and its key is paused' : ''}`
 }

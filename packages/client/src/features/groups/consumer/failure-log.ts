@@ -5,6 +5,7 @@ import { warnOnce } from '../../../base/warning.ts'
 interface Failed {
   readonly record: { readonly topic: string; readonly partition: number; readonly offset: number }
   readonly attempt: number
+  readonly isLastAttempt?: boolean | undefined
 }
 
 const WINDOW_MS = 10_000
@@ -20,7 +21,10 @@ export class FailureLog {
     this.#group = group
   }
 
-  write(error: unknown, { record: { topic, partition, offset }, attempt }: Failed): void {
+  write(error: unknown, { record: { topic, partition, offset }, attempt, isLastAttempt }: Failed): void {
+    const keys = `millrace groups keys ${topic} ${this.#group}`
+    const parking =
+      isLastAttempt === true ? `, and is parked until a retry or drop (${keys} lists what waits behind it)` : ''
     const nowMs = runningMs()
     if (nowMs >= this.#windowEndMs) {
       if (this.#failures > FAILURES_MAX) this.#print(`${this.#failures - FAILURES_MAX} failures were not logged`)
@@ -28,7 +32,7 @@ export class FailureLog {
       this.#failures = 0
     }
     if (++this.#failures <= FAILURES_MAX)
-      this.#print(`attempt ${attempt} of ${topic}/${partition} offset ${offset} has failed:`, error)
+      this.#print(`attempt ${attempt} of ${topic}/${partition} offset ${offset} has failed${parking}:`, error)
     else if (this.#failures === FAILURES_MAX + 1)
       this.#print(
         `further failures are not logged for ${Math.ceil((this.#windowEndMs - nowMs) / 1_000)} s; onFailure gets all`,

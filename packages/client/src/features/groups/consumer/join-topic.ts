@@ -98,6 +98,7 @@ export const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
   keyConcurrency: true,
   keyRatePerSecond: true,
   deadLetters: true,
+  passParked: true,
   window: true,
   ...RUN_OPTIONS,
 }

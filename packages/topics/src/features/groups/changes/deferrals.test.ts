@@ -76,9 +76,13 @@ test('a leader that has had no member proposes nothing, so the commits of Kafka 
   expect(leader.nextChange()?.defers?.offsets).toHaveLength(20)
 })
 
-test('nothing is deferred while many different keys wait', () => {
-  Object.assign(CONSUMER_LIMITS, { deferringKeysMax: 5 })
+test('the scan waits while the node has no memory for further keys', () => {
   const keys = Array.from({ length: RECORDS }, (_, offset) => 1 + Math.floor(offset / 4))
   const group = new OneMemberGroup({ order: 'key', keyRatePerSecond: 0.001, mayDefer: true }, keys)
-  expect([drain(group).length, group.state.past.deferred.size]).toEqual([11, 0])
+  const { dispatcher } = group.leader
+  dispatcher.hasRoomForKeys = false
+  expect([drain(group), dispatcher.keyBytes]).toEqual([[], 0])
+  dispatcher.hasRoomForKeys = true
+  expect(drain(group)).toHaveLength(RECORDS / 4)
+  expect(dispatcher.blockedKeyCount).toBe(RECORDS / 4)
 })

@@ -20,7 +20,7 @@ const MOVING_MS = 10_000
 interface DeferralParts {
   readonly state: Pick<ConsumerGroupState, 'past'>
   /** A seek replaces the dispatcher. */
-  readonly dispatcher: () => Pick<Dispatcher, 'scan' | 'queues'>
+  readonly dispatcher: () => Pick<Dispatcher, 'scan'>
 }
 
 export class Deferrals {
@@ -60,8 +60,7 @@ export class Deferrals {
   isDue(nowMs: number, isAllowed: boolean): boolean {
     const { windowStart } = this.#parts.state.past
     if (windowStart !== this.#seen.windowStart) this.#seen = { windowStart, sinceMs: nowMs }
-    const hasFewKeys = this.#parts.dispatcher().queues.keyCount <= CONSUMER_LIMITS.deferringKeysMax
-    this.#isAllowed = isAllowed && this.#hasHadMember && hasFewKeys
+    this.#isAllowed = isAllowed && this.#hasHadMember
     if (nowMs < this.nextMs) return false
     if (this.#last === undefined) return true
     const intervals = (nowMs - this.#last.atMs) / INTERVAL_MS

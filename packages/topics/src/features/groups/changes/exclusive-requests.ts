@@ -37,14 +37,14 @@ export interface KeyRequest {
  * it.
  */
 export interface ExclusiveChange {
-  readonly change: Pick<GroupChange, 'seek' | 'close' | 'cancels' | 'commit' | 'pauses' | 'resumes'>
+  readonly change: Pick<GroupChange, 'seek' | 'keepsOpen' | 'close' | 'cancels' | 'commit' | 'pauses' | 'resumes'>
   readonly cancels: readonly Cancellation[]
   readonly commits: readonly Commit[]
   readonly keys?: readonly KeyRequest[]
 }
 
 export class ExclusiveRequests {
-  #seek: number | undefined
+  #seek: Pick<GroupChange, 'seek' | 'keepsOpen'> | undefined
   #cancels: Cancellation[] = []
   #commits: Commit[] = []
   #keys: KeyRequest[] = []
@@ -55,8 +55,8 @@ export class ExclusiveRequests {
     return this.#seek === undefined && count === 0 && !this.#isToClose
   }
 
-  seek(offset: number): void {
-    this.#seek = offset
+  seek(offset: number, { keepsOpen = false }: Pick<GroupChange, 'keepsOpen'> = {}): void {
+    this.#seek = { seek: offset, ...(keepsOpen && { keepsOpen }) }
   }
 
   cancel(cancellation: Cancellation): void {
@@ -82,9 +82,10 @@ export class ExclusiveRequests {
    */
   take(state: ConsumerGroupState): ExclusiveChange {
     const commit = newest(this.#commits)
-    const seek = this.#seek ?? (commit !== undefined && state.kafka.needsSeekFor(commit) ? commit.offset : undefined)
+    const isRewind = commit !== undefined && state.kafka.needsSeekFor(commit)
+    const seek = this.#seek ?? (isRewind ? { seek: commit.offset } : undefined)
     this.#seek = undefined
-    if (seek !== undefined) return { change: { seek }, cancels: [], commits: [] }
+    if (seek !== undefined) return { change: seek, cancels: [], commits: [] }
     const cancels = this.#cancels.splice(0)
     const commits = this.#commits.splice(0)
     if (cancels.length + commits.length === 0) {
@@ -98,7 +99,7 @@ export class ExclusiveRequests {
 
   /** Returns requests to the front of the queue after Raft refused their proposal. */
   putBack({ change, cancels, commits, keys = [] }: ExclusiveChange): void {
-    this.#seek ??= change.seek
+    if (change.seek !== undefined) this.#seek ??= change
     this.#isToClose ||= change.close === true
     this.#cancels = [...cancels, ...this.#cancels]
     this.#commits = [...commits, ...this.#commits]

@@ -68,6 +68,8 @@ export class GroupLeader {
   readonly #group: number
   readonly #settings: () => PartitionSettings
   readonly #outbox: GroupOutbox
+  /** The wall-clock time at which the members' clock was 0. */
+  readonly #startTimeMs: number
   readonly #inFlight = new ChangesInFlight()
   readonly #handOuts: HandOutPlanner
   readonly #deferrals: Deferrals
@@ -90,6 +92,7 @@ export class GroupLeader {
     this.moved = moved
     this.#settings = settings
     this.#outbox = outbox
+    this.#startTimeMs = timeMs
     this.#dispatcher = new Dispatcher(state, 0, timeMs, moved, this.#keyRates, this.#inTransit)
     const dispatcher = (): Dispatcher => this.#dispatcher
     const storesDeadlines = (): boolean => settings().storesDeadlines === true
@@ -136,8 +139,8 @@ export class GroupLeader {
     // Keep the rate limiter state: polling members come and go, and a fresh `GroupLeader` would let each of them exceed
     // the rates.
     if (!this.#keyRates.isIdle || Number.isFinite(this.#handOuts.nextMs)) return false
-    // Each poll would otherwise queue the deferred records again, and read the keys of the paused ones.
-    if (this.state.past.deferred.size > 0 || this.#dispatcher.pauses.hasRecords) return false
+    // Each poll would otherwise queue the deferred records again, and read the keys of the stopped ones.
+    if (this.state.past.deferred.size > 0 || this.#dispatcher.stopped.hasRecords) return false
     // A polling call without a wait ends before other partitions answer, so only the next call can use their answers.
     if (this.moved?.isNeeded(this.#dispatcher.hasReady) === true) return false
     const waiting = members.size + this.#requests + this.state.lockedByCancel.size
@@ -241,7 +244,7 @@ export class GroupLeader {
     const unlocks = this.#cancelLocks.due(members.nowMs, gone, takeBacks.queued, offset => inFlight.unlocks(offset))
     const lost = lostMembers(gone, state, inFlight, results)
     const settled = settlements.otherEnds(settings)
-    const ends = [...settled, ...lostEnds(lost, state, dispatcher.held, settings.deathsMax), ...takeBacks.ends()]
+    const ends = [...settled, ...lostEnds(lost, state, dispatcher.held, settings), ...takeBacks.ends()]
     const returning = this.#handOuts.returnedLocks(ends)
     this.#recalls.ofPostponedKeys(dispatcher.queues.keys)
     results.dropStale()
@@ -299,7 +302,7 @@ export class GroupLeader {
   /** Called when the consumer group's oldest in-flight change has been applied. */
   applied(change: GroupChange, effect: ChangeEffect): void {
     const { ended, started, cancelled, commit } = effect
-    const { state, members } = this
+    const { members } = this
     const proposed = this.#inFlight.takeOldest()
     const { starts = [], exclusive, results = [], deadlines } = proposed
     if (deadlines !== undefined) members.deadlinesStored(deadlines)
@@ -307,7 +310,7 @@ export class GroupLeader {
     this.#handOuts.refundRates(ended, exclusive?.cancels)
     this.#applyCancelLocks(change, proposed)
     if (change.seek === undefined && commit !== 'back') this.#dispatcher.ended(ended, this.#inTransit)
-    else this.#dispatcher = new Dispatcher(state, members.nowMs, 0, this.moved, this.#keyRates, this.#inTransit)
+    else this.#replaceDispatcher()
     const { blockers } = this.#dispatcher
     for (const { offsets, waiting } of change.releases ?? []) {
       if (waiting === true) blockers.endWait(offsets)
@@ -354,6 +357,12 @@ export class GroupLeader {
   get #hasDueRequests(): boolean {
     const { members, settlements } = this
     return this.#requests > 0 || members.hasUnstoredDeadlines || settlements.dueMs <= members.nowMs
+  }
+
+  #replaceDispatcher(): void {
+    const { nowMs } = this.members
+    const timeMs = this.#startTimeMs + nowMs
+    this.#dispatcher = new Dispatcher(this.state, nowMs, timeMs, this.moved, this.#keyRates, this.#inTransit)
   }
 
   #nextExclusive(): GroupChange {
@@ -403,11 +412,11 @@ export class GroupLeader {
     for (const { key, isPaused } of exclusive?.keys ?? []) {
       if (isPaused) continue
       this.#latePauses.resumed(key.digest)
-      dispatcher.pauses.resumed(key)
+      dispatcher.stopped.resumed(key)
     }
     const paused = this.state.paused.size === 0 ? [] : [...pauses, ...ends.flatMap(end => end.pauses ?? [])]
     if (paused.length === 0) return
-    for (const key of paused) dispatcher.pauses.paused(key)
+    for (const key of paused) dispatcher.stopped.paused(key)
     dispatcher.queues.keys?.recallAgain()
     this.#recalls.ofPausedLocks()
   }

@@ -3,7 +3,7 @@ import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
 import type { Dispatcher } from '../dispatch/dispatcher.ts'
 import { HandOutRate } from '../dispatch/hand-out-rate.ts'
 import type { EndedRecords } from '../state/change-effect.ts'
-import type { HandOutEnd, HandOutStart } from '../state/consumer-change.ts'
+import { type HandOutEnd, type HandOutStart, revokesLater } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { HandOut } from '../state/hand-out-table.ts'
 import { NO_LOCK } from '../tables/consumer-limits.ts'
@@ -30,11 +30,10 @@ export class HandOutPlanner {
     return this.#rate.nextMs
   }
 
-  /** The key locks of the records that these ends return for redelivery. */
+  /** The key locks of the records that hold up their keys after these ends. */
   returnedLocks(ends: readonly HandOutEnd[]): ReadonlySet<number> {
     const locks = new Set<number>()
-    for (const { fence, offsets, outcome } of ends) {
-      if (outcome === 'done' || outcome === 'parked') continue
+    for (const { fence, offsets } of ends.filter(revokesLater)) {
       const records = this.#parts.state.handOuts.get(fence)?.records
       for (const offset of offsets ?? records?.keys() ?? []) locks.add(records?.get(offset)?.lock ?? NO_LOCK)
     }

@@ -1,4 +1,5 @@
 /** Takes back the records of members that have left or timed out. */
+import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
 import type { Holdings } from '../dispatch/holdings.ts'
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
@@ -7,6 +8,7 @@ import type { ChangesInFlight } from './changes-in-flight.ts'
 import type { QueuedResults } from './job-results.ts'
 import { lastDeathReason } from './last-death.ts'
 import type { Member } from './member-table.ts'
+import { parking } from './retry-policy.ts'
 
 type State = Pick<ConsumerGroupState, 'handOuts'>
 
@@ -41,7 +43,7 @@ export function lostEnds(
   lost: ReadonlyMap<number, Member>,
   { handOuts }: State,
   holdings: Pick<Holdings, 'hasBegun'>,
-  deathsMax: number,
+  settings: PartitionSettings,
 ): readonly HandOutEnd[] {
   if (lost.size === 0) return []
   const held = [...handOuts.values()].filter(({ member }) => lost.has(member))
@@ -49,7 +51,7 @@ export function lostEnds(
     const { connection, credit } = lost.get(member)!
     if (connection === 'left' || credit.isStopping === true) return []
     const isKnown = credit.handlers !== undefined
-    return deathsOf(fence, isKnown ? [...records].filter(([at]) => holdings.hasBegun(at)) : [...records], deathsMax)
+    return deathsOf(fence, isKnown ? [...records].filter(([at]) => holdings.hasBegun(at)) : [...records], settings)
   })
   return [...deaths, ...held.map(({ fence }): HandOutEnd => ({ fence, outcome: 'returned' }))]
 }
@@ -61,14 +63,15 @@ export function lostEnds(
 function deathsOf(
   fence: number,
   records: readonly (readonly [number, OpenRecord])[],
-  deathsMax: number,
+  settings: PartitionSettings,
 ): readonly HandOutEnd[] {
+  const { deathsMax } = settings
   const isLast = ({ deaths }: OpenRecord): boolean => deaths + 1 >= deathsMax
   const error = lastDeathReason(deathsMax)
   const parked = records.filter(([, record]) => isLast(record)).map(([offset]) => offset)
   const died = records.filter(([, record]) => !isLast(record)).map(([offset]) => offset)
   const ends: HandOutEnd[] = []
-  if (parked.length > 0) ends.push({ fence, offsets: parked, outcome: 'parked', error })
+  if (parked.length > 0) ends.push({ fence, offsets: parked, ...parking(settings), error })
   if (died.length > 0) ends.push({ fence, offsets: died, outcome: 'died', error: 'the member was lost' })
   return ends
 }

@@ -14,10 +14,18 @@ export function endOf(
   const marks = holdsKey === true && settings.order === 'none' && settings.storesKeys === true && { holdsKey }
   if (outcome === 'returned' && delayMs !== undefined && delayMs > 0 && settings.mayPostpone === true)
     return { fence, outcome: 'postponed', waitMs: Math.round(delayMs), ...marks }
+  if (outcome === 'parked') return { fence, ...parking(settings), ...(error !== undefined && { error }) }
   if (outcome !== 'failed') return { fence, outcome, ...(error !== undefined && { error }) }
   const why = error ?? 'the handler failed'
-  if (isLastAttempt(attempts, settings)) return { fence, outcome: 'parked', error: why }
+  if (isLastAttempt(attempts, settings)) return { fence, ...parking(settings), error: why }
   return { fence, outcome: 'retry', waitMs: Math.round(delayMs ?? backoffMs(settings, attempts, random())), error: why }
+}
+
+/** How the group parks a record. One that its dead letter will drop does not block its key meanwhile. */
+export function parking(settings: PartitionSettings): Pick<RecordEnd, 'outcome' | 'blocksKey'> {
+  const { order, passParked, deadLetters, mayBlockKeys } = settings
+  const letsPass = order === 'none' || passParked === true || deadLetters?.drop === true
+  return mayBlockKeys === true && !letsPass ? { outcome: 'parked', blocksKey: true } : { outcome: 'parked' }
 }
 
 /** Whether a further failure parks a record that has failed this often. Lost members do not count. */

@@ -6,7 +6,7 @@
  * settlements of the following records, and they would be handled again.
  */
 import { isAscending } from '@millrace/record'
-import type { HandOutEnd } from '../state/consumer-change.ts'
+import { type HandOutEnd, revokesLater } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { OpenRecord } from '../state/hand-out-records.ts'
 import type { KeyId } from '../tables/paused-keys.ts'
@@ -145,7 +145,7 @@ export class Settlements {
   }
 }
 
-/** Sorts `parked` before the outcomes that cause a redelivery. */
-function rank({ outcome }: HandOutEnd): number {
-  return outcome === 'parked' ? 0 : 1
+/** Sorts the outcome that revokes no later record before the others. */
+function rank(end: HandOutEnd): number {
+  return revokesLater(end) ? 1 : 0
 }

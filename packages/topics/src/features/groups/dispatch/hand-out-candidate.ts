@@ -3,12 +3,12 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../tables/consumer-limits.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holders } from './holders.ts'
-import type { KeyPauses } from './key-pauses.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Lock } from './locks.ts'
 import type { MemberShare } from './member-shares.ts'
 import type { MovedKeys } from './moved-keys.ts'
 import type { QueuedBehind } from './queued-behind.ts'
+import type { StoppedKeys } from './stopped-keys.ts'
 
 export type HandOutRefusal =
   /** The key leaves its queue until an event offers it again. */
@@ -74,7 +74,7 @@ export interface PlanRound {
 export interface RuleParts {
   readonly state: Pick<ConsumerGroupState, 'listed' | 'paused'>
   readonly holders: Pick<Holders, 'mayQueue' | 'isTrying'>
-  readonly pauses: Pick<KeyPauses, 'allows'>
+  readonly stopped: Pick<StoppedKeys, 'allows'>
   readonly behind: Pick<QueuedBehind, 'allows' | 'count'>
   readonly rates: Pick<KeyRates, 'allows'>
   readonly share: Pick<FailureShare, 'allows'>

@@ -5,7 +5,7 @@
  * | Rule | Why it stands here |
  * |---|---|
  * | `credit` | It concerns the member alone, and ends the search before any key is examined |
- * | `pausedKey` | A refusal has the record's key read, which must not wait for a retry or a handler: lists and lag show the result |
+ * | `stoppedKey` | A refusal has the record's key read, which must not wait for a retry or a handler: lists and lag show the result |
  * | `keyOrder`, `earlierRecords`, `postponedKey`, `concurrency` | They only compare counters. The end of the record that is in the way offers the key again |
  * | `rate` | A refusal sets a timer for the key, which would be in vain while a rule above holds it |
  * | `queuedBehind` | A refusal hastens the member's settlements, which would be in vain while the rate holds the key |
@@ -38,7 +38,7 @@ import type { Candidate, HandOutRefusal, RuleParts } from './hand-out-candidate.
 export function firstRefusal(candidate: Candidate, parts: RuleParts): HandOutRefusal | undefined {
   return (
     credit(candidate, parts) ??
-    pausedKey(candidate, parts) ??
+    stoppedKey(candidate, parts) ??
     keyOrder(candidate) ??
     earlierRecords(candidate) ??
     postponedKey(candidate) ??
@@ -67,8 +67,9 @@ function credit({ taker, queuedAt }: Candidate, { holders }: RuleParts): HandOut
   return holders.mayQueue(taker, taker.room - taker.offsets.length) ? undefined : 'noCredit'
 }
 
-function pausedKey({ key, offset }: Candidate, { pauses }: RuleParts): HandOutRefusal | undefined {
-  return pauses.allows(key, offset) ? undefined : 'blocked'
+/** A key waits while it is paused, or one of its earlier records is parked. */
+function stoppedKey({ key, offset }: Candidate, { stopped }: RuleParts): HandOutRefusal | undefined {
+  return stopped.allows(key, offset) ? undefined : 'blocked'
 }
 
 /**

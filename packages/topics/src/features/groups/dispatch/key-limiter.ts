@@ -5,31 +5,31 @@ import { CANCEL_LOCK_MS, CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-lim
 import type { Blockers } from './blockers.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holdings } from './holdings.ts'
-import type { KeyPauses } from './key-pauses.ts'
 import type { KeyQueues } from './key-queues.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { RecordQueues } from './record-queues.ts'
+import type { StoppedKeys } from './stopped-keys.ts'
 
 interface LimiterParts {
-  readonly state: Pick<ConsumerGroupState, 'cursor' | 'paused'>
+  readonly state: Pick<ConsumerGroupState, 'cursor' | 'paused' | 'removed'>
   readonly rates: KeyRates
   readonly share: FailureShare
   readonly held: Holdings
   readonly blockers: Pick<Blockers, 'hasPostponedKey' | 'inTransit' | 'cancelled' | 'postponing' | 'hasEnded'>
   readonly queues: RecordQueues
-  readonly pauses: Pick<KeyPauses, 'dropPassed'>
+  readonly stopped: Pick<StoppedKeys, 'dropPassed'>
 }
 
 export class KeyLimiter {
   readonly #parts: LimiterParts
-  /** The consumer group's cursor at the last sweep of records whose keys are blocked. */
-  #sweptAt: number
+  /** The consumer group's cursor and its count of removed records at the last sweep of blocked records. */
+  #swept: { readonly cursor: number; readonly removed: number }
   #nowMs = 0
   #hasPausedKey = false
 
   constructor(parts: LimiterParts) {
     this.#parts = parts
-    this.#sweptAt = parts.state.cursor
+    this.#swept = { cursor: parts.state.cursor, removed: parts.state.removed }
   }
 
   /**
@@ -57,7 +57,8 @@ export class KeyLimiter {
     } else if (isLimited) (queues.keys ?? this.#openKeys()).limit(keyConcurrency, keyRatePerSecond !== before)
     else queues.closeKeys()
     for (const key of due) queues.offerAgain(key)
-    if (state.cursor - this.#sweptAt >= CONSUMER_LIMITS.offsetsAheadMax) this.#dropPassed()
+    const hasMovedFar = state.cursor - this.#swept.cursor >= CONSUMER_LIMITS.offsetsAheadMax
+    if (hasMovedFar || state.removed !== this.#swept.removed) this.#dropPassed()
   }
 
   /**
@@ -102,14 +103,14 @@ export class KeyLimiter {
   }
 
   /**
-   * Drops held-back records that retention has moved the cursor past. Otherwise they would accumulate as the scan
-   * continues.
+   * Drops held-back records that retention has moved the cursor past. Otherwise their keys would keep
+   * the memory that the scan needs to continue.
    */
   #dropPassed(): void {
-    const { state, queues, pauses } = this.#parts
-    this.#sweptAt = state.cursor
+    const { state, queues, stopped } = this.#parts
+    this.#swept = { cursor: state.cursor, removed: state.removed }
     queues.keys?.dropPassed()
     queues.locks.dropPassed()
-    pauses.dropPassed()
+    stopped.dropPassed()
   }
 }

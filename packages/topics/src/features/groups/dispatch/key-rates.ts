@@ -34,9 +34,14 @@ export class KeyRates {
     return this.#perSecond
   }
 
+  /** Number of token buckets. */
+  get size(): number {
+    return this.#recent.fullAtMs.size + this.#older.fullAtMs.size
+  }
+
   /** Whether no key has rate state, so that this object can be discarded. */
   get isIdle(): boolean {
-    return this.#recent.fullAtMs.size + this.#older.fullAtMs.size === 0
+    return this.size === 0
   }
 
   /** When {@link advance} next has keys to return; Infinity if no key is rate-limited. */

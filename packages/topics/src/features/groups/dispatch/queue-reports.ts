@@ -3,18 +3,18 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { Blockers } from './blockers.ts'
 import type { FailureShare } from './failure-share.ts'
 import type { Holdings } from './holdings.ts'
-import type { KeyPauses } from './key-pauses.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { QueuedKey } from './locks.ts'
 import type { KeyDispatcher, KeyProgress, MovedKeys } from './moved-keys.ts'
 import type { RecordQueues } from './record-queues.ts'
+import type { SetAside, StoppedKeys } from './stopped-keys.ts'
 
 interface ReportParts {
   readonly state: Pick<ConsumerGroupState, 'listed' | 'paused'>
   readonly queues: Pick<RecordQueues, 'keys' | 'locks' | 'offerAgain'>
   readonly held: Pick<Holdings, 'size'>
   readonly blockers: Pick<Blockers, 'inTransit' | 'cancelled' | 'retryingLocks'>
-  readonly pauses: Pick<KeyPauses, 'countAside'>
+  readonly stopped: Pick<StoppedKeys, 'countAside' | 'parked' | 'recordsBehindParked' | 'isWholePartition'>
   readonly moved: Pick<MovedKeys, 'waits'> | undefined
   readonly rates: Pick<KeyRates, 'isRefilling' | 'hasRefilling' | 'refusedKeys'>
   readonly share: Pick<FailureShare, 'refused'>
@@ -22,7 +22,7 @@ interface ReportParts {
   readonly isUnordered: boolean
 }
 
-/** The reason why the queued records of a key wait, unless the key is paused. */
+/** The reason why the queued records of a key wait, unless the key is stopped. */
 export type Obstacle = 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
 
 export interface BlockedKey extends QueuedKey {
@@ -41,22 +41,24 @@ export class QueueReports implements KeyDispatcher {
   }
 
   /**
-   * A key counts as begun until its rate allows a full burst again, because the next partition starts with one. A paused key
-   * counts too, because partitions that were added later do not know the pause.
+   * A key counts as begun until its rate allows a full burst again, because the next partition starts with one. A stopped key
+   * counts too, because partitions that were added later know neither its pause nor its parked record.
    */
   progressOf(key: number): KeyProgress {
-    const { state, queues, rates } = this.#parts
+    const { state, queues, rates, stopped } = this.#parts
     const progress = (queues.keys ?? queues.locks).progressOf(key)
     const uncounted = this.#uncountedPostponed
-    const isStopped = state.paused.hasHash(key) || uncounted.has(key) || uncounted.has(undefined)
-    const hasBegun = isStopped || rates.isRefilling(key) || this.#holdsUnknownKeys
+    const isStopped = state.paused.hasHash(key) || stopped.parked.has(key)
+    const isPostponed = uncounted.has(key) || uncounted.has(undefined)
+    const hasBegun = isStopped || isPostponed || rates.isRefilling(key) || this.#holdsUnknownKeys
     return hasBegun ? { ...progress, hasBegun } : progress
   }
 
-  /** Whether any key that matches the predicate has begun, or has records that are neither done nor parked. */
+  /** Whether any key that matches the predicate has begun, is stopped, or has records to hand out. */
   hasOpen(test: (key: number) => boolean): boolean {
-    const { state, queues, rates } = this.#parts
+    const { state, queues, rates, stopped } = this.#parts
     for (const { hash } of state.paused.all()) if (test(hash)) return true
+    for (const lock of stopped.parked.locks()) if (test(lock)) return true
     if (this.#holdsUnknownKeys || queues.keys?.hasOpen(test) || rates.hasRefilling(test)) return true
     if ([...this.#uncountedPostponed].some(key => key === undefined || test(key))) return true
     return queues.locks.some(lock => {
@@ -74,27 +76,36 @@ export class QueueReports implements KeyDispatcher {
     this.#parts.queues.offerAgain(key)
   }
 
-  /** Counts the scanned records that are blocked by a pause or a retry of their key, or by a per-key limit. */
+  /** Counts the scanned records that are blocked because their key is stopped or awaits a retry, or by a per-key limit. */
   countBehindWaiting(): number {
-    const { queues, pauses, rates } = this.#parts
+    const { queues, stopped, rates } = this.#parts
     if (queues.keys === undefined) return this.countBehindRetries(rates.refusedKeys())
-    return queues.keys.countHeldBack() + pauses.countAside()
+    return queues.keys.countHeldBack() + stopped.countAside()
   }
 
   /**
-   * Counts the scanned records that are blocked by a pause or a retry of their key.
+   * Counts the scanned records that are blocked because their key is stopped or awaits a retry.
    * @param others further locks whose records count
    */
   countBehindRetries(others: Iterable<number> = []): number {
-    const { queues, blockers, pauses, share } = this.#parts
-    if (queues.keys !== undefined) return queues.keys.countBehindRetries() + pauses.countAside()
+    const { queues, blockers, stopped, share } = this.#parts
+    if (queues.keys !== undefined) return queues.keys.countBehindRetries() + stopped.countAside()
     const locks = new Set([...others, ...blockers.retryingLocks(), ...share.refused])
-    return [...locks].reduce((sum, lock) => sum + queues.locks.lengthOf(lock), pauses.countAside())
+    if (stopped.isWholePartition) for (const lock of stopped.parked.locks()) locks.add(lock)
+    return [...locks].reduce((sum, lock) => sum + queues.locks.lengthOf(lock), stopped.countAside())
   }
 
-  /** The keys whose scanned records cannot be handed out now, in no order. Records that are set aside do not count. */
+  /** The scanned records that wait behind the parked records of a lock. */
+  behindParked(lock: number): SetAside {
+    const { queues, stopped } = this.#parts
+    if (!stopped.isWholePartition) return stopped.recordsBehindParked(lock)
+    const pending = queues.locks.pendingOf(lock)
+    return { count: pending?.length ?? 0, first: pending?.first, last: pending?.last }
+  }
+
+  /** The keys whose scanned records cannot be handed out now, in no order. Records of stopped keys do not count. */
   blockedKeys(): readonly BlockedKey[] {
-    const { state, queues, blockers, rates, share, moved } = this.#parts
+    const { state, queues, blockers, rates, share, moved, stopped } = this.#parts
     const retrying = new Set(blockers.retryingLocks())
     for (const { key, holdsKey } of state.listed.values()) if (holdsKey === true && key !== undefined) retrying.add(key)
     const limited = new Set(rates.refusedKeys())
@@ -104,7 +115,8 @@ export class QueueReports implements KeyDispatcher {
       if (share.refused.has(key)) return 'failures'
       return limited.has(key) && (!isHeld || queues.keys !== undefined) ? 'rate' : 'handler'
     }
-    return Array.from((queues.keys ?? queues.locks).blocked(), key => ({ ...key, obstacle: obstacleOf(key) }))
+    const blocked = [...(queues.keys ?? queues.locks).blocked()].filter(({ key }) => !stopped.parked.has(key))
+    return blocked.map(key => ({ ...key, obstacle: obstacleOf(key) }))
   }
 
   /** The postponed keys that the per-key queues do not know yet. */

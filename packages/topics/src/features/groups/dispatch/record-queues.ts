@@ -11,12 +11,12 @@ import { type HandOutRefusal, type RuleParts, reusedCandidate, type Taker } from
 import { firstRefusal } from './hand-out-rules.ts'
 import type { Holders } from './holders.ts'
 import type { Holdings } from './holdings.ts'
-import type { QueuesByKey } from './key-pauses.ts'
 import { KeyQueues, type KeyQueuesOptions } from './key-queues.ts'
 import type { KeyRates } from './key-rates.ts'
 import { LockQueues } from './lock-queues.ts'
 import { lockOf, type Ready } from './locks.ts'
 import { leadOffsets } from './scan-demand.ts'
+import type { QueuesByKey } from './stopped-keys.ts'
 
 interface QueueParts {
   readonly ready: Fifo<Ready>
@@ -88,8 +88,13 @@ export class RecordQueues implements QueuesByKey {
     this.offer(offset, this.#keys === undefined ? key : NO_LOCK, key)
   }
 
-  firstQueued(key: number, countMax: number): readonly number[] {
-    return this.#pendingOf(key).flatMap(pending => pending.lowest(countMax).filter(offset => this.#held.isOpen(offset)))
+  firstQueued(key: number): number | undefined {
+    const firsts = this.#pendingOf(key).flatMap(({ first }) => first ?? [])
+    return firsts.length === 0 ? undefined : Math.min(...firsts)
+  }
+
+  queuedBelow(key: number, end: number): readonly number[] {
+    return this.#pendingOf(key).flatMap(pending => pending.below(end).filter(offset => this.#held.isOpen(offset)))
   }
 
   takeQueued(key: number, test: (offset: number) => boolean): readonly number[] {

@@ -54,6 +54,7 @@ async function compacted(end: number, kept: number[], level = FEATURE_LEVEL) {
       places: () => undefined,
       partitions: () => 1,
       ...NO_FLOWS,
+      pausedKeys: () => Promise.reject(new Error('the topic has one partition')),
       openKeys: () => Promise.reject(new Error('the topic has one partition')),
       hasSpace: () => true,
       done: () => undefined,

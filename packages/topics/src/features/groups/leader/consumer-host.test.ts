@@ -65,6 +65,7 @@ function newHost(): ConsumerHost {
     places: () => places,
     partitions: () => 1,
     ...NO_FLOWS,
+    pausedKeys: async () => [],
     openKeys: async (_, question) => {
       questions.push(question)
       if (answer === undefined) throw new MillraceError('NO_LEADER', 'no leader')
@@ -331,7 +332,7 @@ test.each([
   ['without keys', '-'],
   ['of one key', 'a'],
 ])('records %s of a lost call come together in the next one, and each alone before it is parked', async (_, key) => {
-  info = { ...GROUP, deathsMax: 3 }
+  info = { ...GROUP, deathsMax: 3, passParked: true }
   append(...Array.from({ length: 50 }, () => key))
   const taken: number[] = []
   for (let member = 1; member <= 4; member++) {
@@ -745,6 +746,9 @@ test('another partition hears for which keys it has to wait', async () => {
   host.settle(3, 1, [{ fence: fenceOf(), offsets: [0], outcome: 'parked', error: 'no' }])
   await settle()
   nowMs = 100_000
+  expect(await ask(time! + 1, moved)).toEqual({ ...NOTHING, first })
+  void host.release(GROUP, { offsets: [0], drop: true })
+  await settle()
   expect(await ask(time! + 1, moved)).toEqual(NOTHING)
   nowMs += 200_000
   expect(await ask(time! + 1, moved)).toEqual({ ...NOTHING, isOver: true })

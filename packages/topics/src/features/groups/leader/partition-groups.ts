@@ -14,7 +14,7 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { fenceTimeMs } from '../state/partition-consumers.ts'
 import { ConsumerHost, type ConsumerHostOptions } from './consumer-host.ts'
 import { LetterSender } from './letter-sender.ts'
-import { hasRoomToDefer, openMax } from './memory-bounds.ts'
+import { hasRoomToDefer, isHalfwayToLimit, openMax } from './memory-bounds.ts'
 
 /** A consumer group in one partition. */
 export interface GroupProgress {
@@ -28,6 +28,10 @@ export interface GroupProgress {
   /** Offset of the first record that is neither done nor parked, if any. */
   readonly firstOpen: number | undefined
   readonly parked: number
+  /** Number of keys that parked records block. */
+  readonly parkedKeys: number
+  /** Whether parked records have stopped the partition, or are halfway there. */
+  readonly isParkingCritical: boolean
   readonly removed: number
   /** Number of records that members hold. */
   readonly handedOut: number
@@ -35,7 +39,7 @@ export interface GroupProgress {
   readonly heldSinceMs: number | undefined
   /** Number of records that await a retry. */
   readonly waiting: number
-  /** Number of retries that are not due yet, plus the records blocked behind them or by a pause of their key. */
+  /** Number of retries that are not due yet, plus the records blocked behind them or by a stopped key. */
   readonly delayed: number
   readonly isPaused: boolean
   readonly highWatermark: number
@@ -163,11 +167,18 @@ export class PartitionGroups implements ProposalListener {
     return topicId === undefined ? [] : this.#ofTopic(topicId).map(info => this.#progressOf(info))
   }
 
-  /** Whether later records wait because blocked ones have used up the node's memory for deferred records. */
+  /** Whether later records wait because blocked ones have used up the node's memory for them. */
   isWindowStuck(id: number): boolean {
+    if (this.#host?.queues(id)?.hasRoomForKeys === false && !this.#host.isWindowMoving(id)) return true
     const state = this.#replica.machine.consumers.get(id)
     if (state === undefined || this.#replica.highWatermark <= state.past.reach) return false
     return !hasRoomToDefer(state, this.#options.memory) && this.#host?.isWindowMoving(id) !== true
+  }
+
+  /** The parked records that block their keys; undefined if there are none. */
+  blocking(info: ConsumerGroupInfo): ConsumerGroupState['blocking'] | undefined {
+    const blocking = this.#replica.machine.consumers.get(info.id)?.blocking
+    return this.current(info).passParked === true || blocking?.size === 0 ? undefined : blocking
   }
 
   /** The consumer group with the settings that it has now. */
@@ -215,6 +226,7 @@ export class PartitionGroups implements ProposalListener {
     const isStopped = state !== undefined && state.stoppedAt > 0
     const isWindowStuck = this.isWindowStuck(info.id)
     const isFull = state !== undefined && state.handedOut + state.listed.size >= openMax(this.#options.memory)
+    const parkedKeys = this.blocking(info)?.size ?? 0
     return {
       topic,
       partition,
@@ -224,6 +236,8 @@ export class PartitionGroups implements ProposalListener {
       unsettled: state?.unsettledBelow(highWatermark) ?? highWatermark - this.#firstUnsettled(info),
       isUnbegun: machine.consumers.positionOf(info.id) === undefined,
       parked,
+      parkedKeys,
+      isParkingCritical: parkedKeys > 0 && (info.order === 'partition' || this.#isHalfwayToLimit(info.id)),
       removed: state?.removed ?? 0,
       handedOut: state?.handedOut ?? 0,
       heldSinceMs: firstFence === undefined ? undefined : fenceTimeMs(firstFence),
@@ -237,6 +251,12 @@ export class PartitionGroups implements ProposalListener {
       lettersWaiting: this.letters.waiting(info),
       members: members.flatMap(({ member, connection }) => (connection === 'open' ? [member] : [])),
     }
+  }
+
+  #isHalfwayToLimit(id: number): boolean {
+    const deferredRecords = this.#replica.machine.consumers.get(id)?.past.deferred.size ?? 0
+    const blockedKeys = this.#host?.queues(id)?.blockedKeyCount ?? 0
+    return isHalfwayToLimit({ deferredRecords, blockedKeys }, this.#options.memory)
   }
 
   #ofTopic(topicId: number): readonly ConsumerGroupInfo[] {

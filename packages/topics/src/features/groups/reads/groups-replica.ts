@@ -9,6 +9,7 @@ import type { KeyAnswer, KeyQuery } from '../dispatch/moved-keys.ts'
 import type { JobsInTransit } from '../state/jobs-in-transit.ts'
 import type { ErasedKeys, LettersInTransit } from '../state/letters-in-transit.ts'
 import type { PartitionConsumers } from '../state/partition-consumers.ts'
+import type { PausedKey } from '../tables/paused-keys.ts'
 
 type Names = 'topic' | 'partition' | 'group' | 'name'
 type Leadership = 'handle' | 'leading' | 'level'
@@ -46,4 +47,6 @@ export interface RemovedRecords extends ErasedKeys {
 export interface GroupPeers {
   /** Asks another partition which keys must wait for older records there. Served by `ConsumerHost.openKeys`. */
   openKeys(group: ConsumerGroupInfo, question: KeyQuery): Promise<KeyAnswer>
+  /** Asks another partition for the keys that are paused there. */
+  pausedKeys(group: ConsumerGroupInfo, partition: number): Promise<readonly PausedKey[]>
 }

@@ -12,7 +12,7 @@ const NEAR_OFFSETS = 64
 export type StoredKey = Uint8Array | null | undefined
 
 /**
- * Yields the key at each offset. The keys are copies, so they keep no frame in memory.
+ * Yields the key and the timestamp at each offset. The keys are copies, so they keep no frame in memory.
  *
  * @param offsets ascending
  * @param isDamageSkipped yields undefined for a record that cannot be read
@@ -22,7 +22,7 @@ export async function* storedKeys(
   replica: Replica,
   offsets: readonly number[],
   isDamageSkipped = false,
-): AsyncGenerator<readonly [offset: number, key: StoredKey]> {
+): AsyncGenerator<readonly [offset: number, key: StoredKey, timeMs?: number]> {
   let frames: readonly FrameRecords[] = []
   let at = 0
   for (const [i, offset] of offsets.entries()) {
@@ -35,8 +35,9 @@ export async function* storedKeys(
     const records = frames[at]
     if (records === undefined || replica.machine.erasures.isRemoved(records, offset)) yield [offset, undefined]
     else {
-      const key = records.set.key(records.indexOf(offset))
-      yield [offset, key && Uint8Array.from(key)]
+      const index = records.indexOf(offset)
+      const key = records.set.key(index)
+      yield [offset, key && Uint8Array.from(key), records.timestamp(index)]
     }
   }
 }

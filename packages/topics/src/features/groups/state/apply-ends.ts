@@ -38,7 +38,7 @@ export function applyEnd(
   return true
 }
 
-/** Retries or drops parked records, or makes pending retries due. */
+/** Retries or drops parked records, frees their keys, or makes pending retries due. */
 export function applyRelease(ledger: Pick<Ledger, 'listed' | 'settleAs'>, release: Release, timeMs: number): void {
   const { listed } = ledger
   for (const offset of release.offsets) {
@@ -47,11 +47,15 @@ export function applyRelease(ledger: Pick<Ledger, 'listed' | 'settleAs'>, releas
     const isParked = record.dueMs === undefined
     if (release.waiting === true) {
       if (!isParked) listed.set(offset, { ...record, dueMs: timeMs, waitMs: 0 })
-    } else if (isParked && release.drop) {
+      continue
+    }
+    if (!isParked) continue
+    const { blocksKey: _, ...unblocked } = record
+    if (release.freesKey === true) listed.set(offset, unblocked)
+    else if (release.drop) {
       listed.delete(offset)
       ledger.settleAs('dropped', offset)
-    } else if (isParked)
-      listed.set(offset, { ...record, attempts: 0, deaths: 0, dueMs: timeMs, waitMs: 0, parkedMs: undefined })
+    } else listed.set(offset, { ...unblocked, attempts: 0, deaths: 0, dueMs: timeMs, waitMs: 0, parkedMs: undefined })
   }
 }
 
@@ -67,7 +71,7 @@ function finish({ handOuts, past, outcomes }: Ledger, handOut: HandOut, offsets:
   }
 }
 
-/** @returns by key lock, the first of the records that will be redelivered, if members hold further records of the key */
+/** @returns by key lock, the first of the records that hold up their keys, if members hold further records of the key */
 function fail(
   ledger: Ledger,
   handOut: HandOut,
@@ -80,7 +84,8 @@ function fail(
     const record = handOut.records.get(offset)!
     ledger.handOuts.release(handOut, offset)
     putBack(ledger, offset, record, end, at)
-    const blocks = end.outcome !== 'parked' && record.lock !== NO_LOCK
+    const isPassed = end.outcome === 'parked' && ledger.listed.all.get(offset)?.blocksKey !== true
+    const blocks = !isPassed && record.lock !== NO_LOCK
     if (blocks && !failed.has(record.lock)) failed.set(record.lock, offset)
   }
   for (const lock of failed.keys()) if (!ledger.handOuts.holdsLock(lock)) failed.delete(lock)
@@ -121,5 +126,6 @@ function putBack(ledger: Ledger, offset: number, record: OpenRecord, end: HandOu
   const error = (end.error ?? listed.all.get(offset)?.error ?? '').slice(0, CONSUMER_LIMITS.errorCharactersMax)
   past.add(offset)
   const parkedMs = end.keepsTime === true ? at.timeMs : undefined
-  listed.set(offset, { lock, attempts, deaths, dueMs, waitMs, error, parkedMs, ...keyMarksOf(end) })
+  const blocking = end.blocksKey === true && lock !== NO_LOCK && { blocksKey: true }
+  listed.set(offset, { lock, attempts, deaths, dueMs, waitMs, error, parkedMs, ...keyMarksOf(end), ...blocking })
 }

@@ -19,10 +19,17 @@ export interface HandOutEnd extends KeyMarks {
   readonly error?: string
   /** Whether parked records store the entry's timestamp as their park time. */
   readonly keepsTime?: boolean
+  /** Whether parked records block the later records of their keys. */
+  readonly blocksKey?: boolean
   /** Pauses this key, if the hand-out still has one of the records. */
   readonly pauses?: KeyId | undefined
   /** The results of a single completed record. They take effect only if it is still in the hand-out. */
   readonly results?: readonly AddressedRecords[]
+}
+
+/** Whether this end takes the later records of its keys back from their member. */
+export function revokesLater({ outcome, blocksKey }: HandOutEnd): boolean {
+  return outcome === 'parked' ? blocksKey === true : outcome !== 'done'
 }
 
 export interface HandOutStart {
@@ -55,6 +62,8 @@ export interface Release {
   readonly drop: boolean
   /** Targets pending retries instead of parked records. They become due immediately and keep their attempt counts. */
   readonly waiting?: boolean
+  /** Leaves the records parked, and lets the later records of their keys pass. */
+  readonly freesKey?: boolean
 }
 
 /** The dead letter for one parking of a record. */
@@ -103,6 +112,8 @@ export interface GroupChange {
   /** Whether the consumer group is being opened in this partition without a member, for example by retention. */
   readonly isUnused?: boolean
   readonly seek?: number | undefined
+  /** Whether the unsettled records before `seek` stay unsettled. Otherwise only the parked ones do. */
+  readonly keepsOpen?: boolean
   readonly close?: boolean
   readonly ends?: readonly HandOutEnd[]
   readonly releases?: readonly Release[]

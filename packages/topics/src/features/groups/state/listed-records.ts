@@ -1,5 +1,6 @@
 /** The records of a group that wait for another attempt or are parked, by offset, with a count for each key. */
 import { NO_LOCK } from '../tables/consumer-limits.ts'
+import { BlockingRecords } from './blocking-records.ts'
 import type { OpenRecord } from './hand-out-records.ts'
 import type { KeyMarks } from './key-marks.ts'
 
@@ -12,6 +13,8 @@ export interface ListedRecord extends OpenRecord, KeyMarks {
   readonly parkedMs?: number | undefined
   /** Whether this parking needs no further dead letter. The next parking lists the record again, without it. */
   readonly hasLetter?: boolean
+  /** Whether the record is parked, and blocks the later records of its key. */
+  readonly blocksKey?: boolean
 }
 
 /** Whether the record is parked, and that parking has no dead letter yet. */
@@ -20,6 +23,7 @@ export function lacksLetter({ dueMs, hasLetter }: ListedRecord): boolean {
 }
 
 export class ListedRecords {
+  readonly blocking: BlockingRecords = new BlockingRecords()
   readonly #records = new Map<number, ListedRecord>()
   readonly #countOfKey = new Map<number, number>()
 
@@ -32,19 +36,21 @@ export class ListedRecords {
   }
 
   set(offset: number, record: ListedRecord): void {
-    this.#count(this.#records.get(offset), -1)
+    const before = this.#records.get(offset)
+    this.#count(before, -1)
     this.#count(record, 1)
+    const wasBlocking = before?.blocksKey === true
+    const isBlocking = record.blocksKey === true
+    if (isBlocking && !wasBlocking) this.blocking.add(offset, record.lock)
+    if (wasBlocking && !isBlocking) this.blocking.delete(offset, before.lock)
     this.#records.set(offset, record)
   }
 
   delete(offset: number): boolean {
-    this.#count(this.#records.get(offset), -1)
+    const record = this.#records.get(offset)
+    this.#count(record, -1)
+    if (record?.blocksKey === true) this.blocking.delete(offset, record.lock)
     return this.#records.delete(offset)
-  }
-
-  clear(): void {
-    this.#records.clear()
-    this.#countOfKey.clear()
   }
 
   #count(record: ListedRecord | undefined, step: 1 | -1): void {

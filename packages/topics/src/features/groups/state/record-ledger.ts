@@ -122,7 +122,7 @@ export class RecordLedger {
 
   /** Settles the records below `offset` as removed. Members may still finish those that they hold. */
   removeBelow(offset: number): void {
-    this.#noteUnheldBelow(offset, 'removed')
+    this.#noteUnheldBelow(offset, 'removed', this.listed.all.keys())
     let untouched = this.past.countAbsentBelow(offset)
     for (const at of this.#held.keys()) if (at < offset && !this.past.has(at)) untouched--
     this.#removed += untouched
@@ -134,14 +134,27 @@ export class RecordLedger {
     this.past.addRange(0, offset)
   }
 
-  /** Applies a seek: the open records below the cursor are cancelled, and all from there on are free. */
-  restartAt(cursor: number): void {
+  /**
+   * Applies a seek that skips: the unsettled records below the cursor are cancelled, and all from there on are free.
+   * @param keepsParked whether parked records below the cursor stay parked
+   */
+  restartAt(cursor: number, keepsParked: boolean): void {
+    const isKept = (offset: number, { dueMs }: ListedRecord): boolean =>
+      keepsParked && dueMs === undefined && offset < cursor
+    const ending = [...this.listed.all].flatMap(([offset, record]) => (isKept(offset, record) ? [] : offset))
     this.#outcomes?.reopenFrom(cursor)
-    this.#noteUnheldBelow(cursor, 'cancelled')
+    this.#noteUnheldBelow(cursor, 'cancelled', ending)
     for (const held of risingBelow(this.#held.keys(), cursor)) this.#outcomes?.add('cancelled', held)
     this.handOuts.clear()
-    this.listed.clear()
+    for (const offset of ending) this.listed.delete(offset)
     this.past.restartAt(cursor)
+  }
+
+  /** Applies a seek that skips nothing: all records from the offset on are free. No member may hold a record. */
+  reopenFrom(offset: number): void {
+    this.#outcomes?.reopenFrom(offset)
+    for (const listed of this.listed.all.keys()) if (listed >= offset) this.listed.delete(listed)
+    this.past.deleteFrom(offset)
   }
 
   /** Applies a Kafka commit that moves forward: the records below its offset are done, except parked ones. */
@@ -164,11 +177,11 @@ export class RecordLedger {
     return { ended, started: [], cancelled, passed: unsettled - this.unsettledBelow(offset) }
   }
 
-  /** Records `outcome` for the unsettled records below `end` that no member holds. */
-  #noteUnheldBelow(end: number, outcome: OutcomeName): void {
+  /** Records `outcome` for the free records below `end`, and for these listed ones. */
+  #noteUnheldBelow(end: number, outcome: OutcomeName, listed: Iterable<number>): void {
     const outcomes = this.#outcomes
     if (outcomes === undefined) return
-    for (const offset of risingBelow(this.listed.all.keys(), end)) outcomes.add(outcome, offset)
+    for (const offset of risingBelow(listed, end)) outcomes.add(outcome, offset)
     // Further runs would only displace each other, and there may be millions.
     const deferred = this.past.deferred.lastRuns(end, CONSUMER_LIMITS.outcomeRangesMax)
     if (deferred.length > 0 && deferred[0]![0] > this.past.start) outcomes.markIncompleteBelow(deferred[0]![0])

@@ -9,8 +9,8 @@ export const CONSUMER_LIMITS = {
   deferredRowOffsets: 4_096,
   /** Deferred records that a group may have even if the node's memory for them is used up. */
   deferredAlways: 65_536,
-  /** The leader defers nothing while it has queues for more keys. A queue takes about 750 bytes, which no account counts. */
-  deferringKeysMax: 65_536,
+  /** Blocked keys for which a leader has queues even if the node's memory for them is used up. */
+  blockedKeysAlways: 4_096,
   /**
    * Maximum records that are held, awaiting a retry or parked. At the limit no new record is handed out, since each may
    * fail.
@@ -26,6 +26,9 @@ export const CONSUMER_LIMITS = {
 
 /** The lock value of a record that never waits for another one, such as a record without a key. */
 export const NO_LOCK = 0
+
+/** The lock of all records of a group with the order `partition`. */
+export const PARTITION_LOCK = 1
 
 /** The longest time for which a cancelled record locks its key. Earlier SDKs never report the end of its handler. */
 export const CANCEL_LOCK_MS = 45_000

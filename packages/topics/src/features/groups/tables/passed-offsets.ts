@@ -100,6 +100,15 @@ export class PassedOffsets {
     this.#window = new OffsetWindow(start)
   }
 
+  /** Removes the offsets from `first` on, and leaves the lower ones as they are. */
+  deleteFrom(first: number): void {
+    const { start } = this.#window
+    const kept = this.inWindow().filter(offset => offset < first)
+    if (first < start) this.deferred.delete(first, start)
+    this.#window = new OffsetWindow(Math.min(first, start))
+    for (const offset of kept) this.#window.add(offset)
+  }
+
   /** Whether the table decides about the offset. */
   #isBelow(offset: number): boolean {
     return offset < this.#window.start && this.deferred.size > 0

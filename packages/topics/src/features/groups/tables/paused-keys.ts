@@ -20,7 +20,11 @@ export interface PausedKey extends KeyId {
 export const DIGEST_BYTES = 16
 
 export function keyIdOf(key: Uint8Array): KeyId {
-  return { hash: keyHash(key) || 1, digest: hash('sha256', key).slice(0, 2 * DIGEST_BYTES) }
+  return { hash: keyHash(key) || 1, digest: digestOf(key) }
+}
+
+export function digestOf(key: Uint8Array): string {
+  return hash('sha256', key).slice(0, 2 * DIGEST_BYTES)
 }
 
 export class PausedKeys {

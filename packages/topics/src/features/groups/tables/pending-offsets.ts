@@ -33,11 +33,12 @@ export class PendingOffsets {
     return includes(this.#inOrder, offset) || (this.#again !== undefined && includes(this.#again, offset))
   }
 
-  /** The lowest offsets, ascending. */
-  lowest(countMax: number): readonly number[] {
-    const lists = this.#again === undefined ? [this.#inOrder] : [this.#inOrder, this.#again]
-    const fronts = lists.flatMap(list => Array.from({ length: Math.min(countMax, list.length) }, (_, i) => list.at(i)!))
-    return fronts.sort((a, b) => a - b).slice(0, countMax)
+  /** The offsets below `end`, ascending. */
+  below(end: number): readonly number[] {
+    const found: number[] = []
+    for (const list of this.#again === undefined ? [this.#inOrder] : [this.#inOrder, this.#again])
+      for (let i = 0; i < list.length && list.at(i)! < end; i++) found.push(list.at(i)!)
+    return found.sort((a, b) => a - b)
   }
 
   /** Removes and returns the lowest offsets while they pass the test. Those that are not open are dropped on the way. */

@@ -82,12 +82,12 @@ describe.each(['key', 'none'] as const)('with the order %s', order => {
     const { group, pause } = groupOf(order, Array(500).fill(ANN))
     pause(ANN)
     group.take()
-    const { pauses, scan } = group.leader.dispatcher
+    const { stopped, scan } = group.leader.dispatcher
     // This record's key has not been read at the resume.
     group.keys.push(idOf(ANN).hash)
     scan.add([order === 'key' ? idOf(ANN).hash : 0], undefined, [idOf(ANN).hash])
     using insert = vi.spyOn(Fifo.prototype, 'insert')
-    pauses.resumed(idOf(ANN))
+    stopped.resumed(idOf(ANN))
     expect(insert).not.toHaveBeenCalled()
   })
 
@@ -96,7 +96,7 @@ describe.each(['key', 'none'] as const)('with the order %s', order => {
     pause(ANN)
     expect(group.take()).toEqual([])
     group.digests = group.digests.map((digest, offset) => (offset === 2 ? digest : undefined))
-    group.leader.dispatcher.pauses.followFold(3)
+    group.leader.dispatcher.stopped.followFold(3)
     expect(group.take()).toEqual([0, 1])
   })
 

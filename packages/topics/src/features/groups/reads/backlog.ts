@@ -1,0 +1,72 @@
+/**
+ * Decides whether a seek skips records. A seek that was meant to repeat some must not end the jobs before them, which
+ * wait for a retry, an operator or their key. The answer stays the same when the seek is repeated.
+ */
+import { MillraceError } from '@millrace/record'
+import type { ConsumerOrder } from '../../../catalogue/group-settings.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-limits.ts'
+import type { GroupsReplica } from './groups-replica.ts'
+import { keyBatchIn } from './recent-keys.ts'
+
+type Replica = Pick<GroupsReplica, 'read' | 'logStartOffset'>
+
+const READ_BYTES = 1_048_576
+
+/**
+ * Whether the group has not reached some record before `offset`: it has passed no later one, and nothing holds up the
+ * record's key. A damaged range that ends at `offset` counts too, since only a seek gets a group past it.
+ *
+ * @throws MillraceError if the log cannot be read for another reason
+ */
+export async function hasBacklogBefore(
+  replica: Replica,
+  state: ConsumerGroupState,
+  order: ConsumerOrder,
+  offset: number,
+): Promise<boolean> {
+  if (offset <= Math.max(state.cursor, replica.logStartOffset)) return false
+  try {
+    await replica.read(offset - 1, 1)
+    return await hasUnreached(replica, state, order, offset)
+  } catch (error) {
+    if (error instanceof MillraceError && error.code === 'RANGE_DAMAGED') return true
+    throw error
+  }
+}
+
+async function hasUnreached(
+  replica: Replica,
+  state: ConsumerGroupState,
+  order: ConsumerOrder,
+  offset: number,
+): Promise<boolean> {
+  const heldUp = heldUpHashes(state)
+  if (order === 'partition' && heldUp.size > 0) return false
+  let from = Math.max(state.past.end, replica.logStartOffset)
+  // The limit bounds the time of the call.
+  const end = Math.min(offset, from + CONSUMER_LIMITS.offsetsAheadMax)
+  while (from < end) {
+    const { frames } = await replica.read(from, READ_BYTES)
+    const batch = keyBatchIn(frames, from, end - from)
+    const isUnreached = (hash: number, i: number): boolean => {
+      const at = batch.offsets?.[i] ?? batch.baseOffset + i
+      const isJob = at < end && state.isFree(at) && batch.control?.has(at) !== true
+      return isJob && !heldUp.has(hash) && !state.paused.hasHash(hash)
+    }
+    if (batch.hashes.some(isUnreached)) return true
+    from = Math.max(batch.end, from + 1)
+  }
+  return false
+}
+
+/** The hashes of the keys that wait for a retry or behind a parked record. */
+function heldUpHashes({ listed }: ConsumerGroupState): ReadonlySet<number> {
+  const hashes = new Set<number>()
+  for (const { lock, key, dueMs, holdsKey, blocksKey } of listed.values()) {
+    if (holdsKey === true) hashes.add(key ?? NO_LOCK)
+    else if (dueMs !== undefined || blocksKey === true) hashes.add(lock)
+  }
+  hashes.delete(NO_LOCK)
+  return hashes
+}
