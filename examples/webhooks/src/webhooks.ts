@@ -24,7 +24,7 @@ const SENDER = {
   keyRatePerSecond: 5,
   backoffMinMs: 10_000,
   backoffMaxMs: 3_600_000,
-  // Parking an event would let the later ones overtake it, so the pause must come first.
+  // A parked event would need a retry as well as a resume, so the pause must come first.
   attemptsMax: 1_000,
 } as const
 

@@ -25,6 +25,7 @@ import { MANY_ELECTIONS } from './many-elections.ts'
 import { MEMBERSHIP_AND_READS } from './membership-and-reads.ts'
 import { MOVED_KEYS } from './moved-keys.ts'
 import type { Mutant } from './mutant.ts'
+import { PARKED_KEYS } from './parked-keys.ts'
 import { PARTITIONS } from './partitions.ts'
 import { RAFT_NODE } from './raft-node.ts'
 import { RECOVERY } from './recovery.ts'
@@ -53,6 +54,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVED_KEYS,
   ...KEY_LIMITS,
   ...BLOCKED_KEYS,
+  ...PARKED_KEYS,
   ...WORKER_SHARES,
   ...DEAD_LETTERS,
   ...ARCHIVES,

@@ -5,7 +5,7 @@ import type { Mutant } from './mutant.ts'
 const GROUPS = 'topics/features/groups'
 const PASSED = `${GROUPS}/tables/passed-offsets.ts`
 const TABLE_TEST = [`${GROUPS}/tables/passed-offsets.test.ts`, 'deferring changes no answer'] as const
-const PAUSE_TESTS = `${GROUPS}/dispatch/key-pauses.test.ts`
+const PAUSE_TESTS = `${GROUPS}/dispatch/stopped-keys.test.ts`
 
 function mutant(name: string, description: string, edit: Edit, test?: Mutant['test']): Mutant {
   return { name, description, edits: [edit], ...(test === undefined ? { simulation: 'blocked-keys' } : { test }) }
@@ -78,7 +78,7 @@ export const BLOCKED_KEYS: readonly Mutant[] = [
   ),
   mutant('paused-key-is-handed-out', 'the rules ignore pauses', {
     file: `${GROUPS}/dispatch/hand-out-rules.ts`,
-    from: 'pausedKey(candidate, parts) ??',
+    from: 'stoppedKey(candidate, parts) ??',
     to: '',
   }),
   mutant(
@@ -92,14 +92,14 @@ export const BLOCKED_KEYS: readonly Mutant[] = [
     [PAUSE_TESTS, 'costs no attempt'],
   ),
   mutant('resume-forgets-the-records', 'records that were set aside are not queued again', {
-    file: `${GROUPS}/dispatch/key-pauses.ts`,
+    file: `${GROUPS}/dispatch/stopped-keys.ts`,
     from: 'queues.requeue(offsets.shift()!, hash)',
     to: 'offsets.shift()',
   }),
   mutant(
     'pause-holds-the-whole-hash',
     'a key waits for the pause of another with the same hash',
-    { file: `${GROUPS}/dispatch/key-pauses.ts`, from: ' && state.paused.has({ digest })', to: '' },
+    { file: `${GROUPS}/dispatch/stopped-keys.ts`, from: ' && state.paused.has(key)', to: '' },
     [PAUSE_TESTS, 'none with the same hash'],
   ),
   mutant(

@@ -8,7 +8,9 @@ import { CONSUMERS } from './consumers.ts'
 import { KEY_LIMITS } from './key-limits.ts'
 import { KEYS } from './keys.ts'
 import type { Mutant } from './mutant.ts'
+import { PARKED_KEYS } from './parked-keys.ts'
 import { RECOVERY } from './recovery.ts'
+import { RUNNING_HANDLERS } from './running-handlers.ts'
 import { TABLE } from './table.ts'
 
 function drawn(name: string, description: string, ...edits: readonly Edit[]): Mutant {
@@ -17,7 +19,16 @@ function drawn(name: string, description: string, ...edits: readonly Edit[]): Mu
 
 /** A mutant that another simulation, a row or a test finds too. */
 function alsoDrawn(name: string): Mutant {
-  const others = [...COMPACTION, ...CONSUMERS, ...KEY_LIMITS, ...KEYS, ...TABLE, ...RECOVERY]
+  const others = [
+    ...COMPACTION,
+    ...CONSUMERS,
+    ...KEY_LIMITS,
+    ...KEYS,
+    ...PARKED_KEYS,
+    ...RUNNING_HANDLERS,
+    ...TABLE,
+    ...RECOVERY,
+  ]
   const { description, edits } = others.find(one => one.name === name)!
   return drawn(`${name}-in-drawn-seeds`, description, ...edits)
 }
@@ -75,5 +86,9 @@ export const DRAWN: readonly Mutant[] = [
     'campaigns-before-unknown-peers-can-call',
     'new-leader-counts-no-held-records',
     'accepted-keys-are-not-indexed',
+    'parked-job-is-passed',
+    'seek-ends-parked-jobs',
+    'timeout-frees-the-key',
+    'close-frees-the-key',
   ].map(alsoDrawn),
 ]

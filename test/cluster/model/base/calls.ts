@@ -79,6 +79,9 @@ export interface Operations<Offset> {
     /** Each attempt draws one of these. */
     readonly endings: readonly Ending[]
     readonly exit: 'stop' | 'close' | 'kill'
+    /** The time limit of handlers, and of the client's close. Handlers ignore both. */
+    readonly timeoutMs?: number | undefined
+    readonly closeTimeoutMs?: number | undefined
   }
   cancelJob: InGroup & InPartition & { readonly offset: Offset }
   seek: InGroup & InPartition & { readonly offset: Offset }

@@ -47,8 +47,8 @@ export interface Parking extends Applied {
   readonly offset: number
   /** The timestamp of its entry. */
   readonly time: number
-  /** The entry after which the record was no longer parked, and whether the group itself has dropped it there. */
-  ended: (Applied & { readonly isDropped: boolean }) | undefined
+  /** The entry after which the record was no longer parked, and whether a drop or a seek has ended it there. */
+  ended: (Applied & { readonly isDropped: boolean; readonly isSkipped?: boolean }) | undefined
 }
 
 /** A record of the topic for dead letters. */
@@ -73,6 +73,7 @@ export interface GroupSettings {
   readonly keyConcurrency: number
   readonly attemptsMax: number
   readonly deathsMax: number
+  readonly passParked?: boolean | undefined
   readonly deadLetters?: { readonly topic: string; readonly drop: boolean } | undefined
 }
 
@@ -147,6 +148,8 @@ export interface Handling {
   endedMs: number
   /** Undefined if the worker was killed first. */
   ending?: Ending
+  /** Whether the handler's signal had fired when it ended, so that its ending does not count. */
+  isAborted?: boolean
   /** When the cluster confirmed the settlement. */
   confirmedMs: number
   /** When the cluster refused the settlement, because the worker no longer had the record. */

@@ -109,12 +109,14 @@ async function handle(
 
 async function consume(shift: Shift, caller: CallerPlan): Promise<void> {
   const { scene, request, over } = shift
-  const { topic, group, concurrency, exit } = request
-  const client = connectAs(scene, caller)
+  const { topic, group, concurrency, exit, timeoutMs, closeTimeoutMs } = request
+  const options = { ...caller.options, ...(closeTimeoutMs !== undefined && { closeTimeoutMs }) }
+  const client = connectAs(scene, { ...caller, options })
   const consumption = topicOf(client, topic).consume({ group, ...scene.plan.groups[group], ...BACKOFF })
   const worker = consumption.run(
     async (record, delivery) => {
       const handling = await handle(shift, seenBySdk(record), delivery.fence)
+      handling.isAborted = delivery.signal.aborted
       const settlements: Record<Ending, () => PromiseLike<unknown> | undefined> = {
         return: () => undefined,
         throw: () => {
@@ -131,10 +133,13 @@ async function consume(shift: Shift, caller: CallerPlan): Promise<void> {
         error => (error.outcome === 'not_stored' ? noteSettled(shift, handling, true) : Promise.reject(error)),
       )
     },
-    { concurrency, onFailure: () => undefined },
+    { concurrency, timeoutMs, onFailure: () => undefined },
   )
   over.addEventListener('abort', () => void (exit === 'close' ? client.close() : worker.stop()))
   await worker.finished.finally(() => client.close())
+  // The process outlives its handlers, and has time to return their records.
+  const lastMs = Math.max(...shift.handlings.map(({ dueMs }) => dueMs))
+  if (lastMs > scene.recorder.nowMs) await sleep(lastMs - scene.recorder.nowMs + RETRY_MS)
 }
 
 function noteSettled({ scene: { recorder }, id }: Shift, handling: Handling, isLost: boolean): void {
@@ -168,7 +173,7 @@ async function poll(shift: Shift, firstNode: number): Promise<void> {
       const [answer] = await ask<{ lost: string[] }>(`${path}/${group}/settle`, { body: { [list]: [line.receipt] } })
       noteSettled(shift, handling, answer!.lost.length > 0)
       // The later records of the key may be gone with this one. The leases of the others run out.
-      if (handling.lostMs !== undefined || ['nack', 'release', 'pauseKey'].includes(list)) return
+      if (handling.lostMs !== undefined || list !== 'ack') return
     }
   }
   while (!over.aborted)

@@ -154,8 +154,9 @@ export class Observer implements Disposable {
         attemptsMax,
         deathsMax,
         deadLetters,
+        passParked,
       } of state.consumers.ofTopic(info.id)) {
-        topic.groups.set(group, { order, keyConcurrency, attemptsMax, deathsMax, deadLetters })
+        topic.groups.set(group, { order, keyConcurrency, attemptsMax, deathsMax, deadLetters, passParked })
         this.#groupNames.set(id, group)
       }
     }
@@ -215,8 +216,11 @@ export class Observer implements Disposable {
     for (const parking of log.parkings.filter(({ ended }) => ended === undefined)) {
       const state = consumers.get(consumers.ids().find(id => this.#groupNames.get(id) === parking.group) ?? 0)
       const listed = state?.listed.get(parking.offset)
-      if (listed === undefined || listed.dueMs !== undefined)
-        parking.ended = { ...applied, isDropped: state?.outcomeOf(parking.offset) === 'dropped' }
+      if (listed !== undefined && listed.dueMs === undefined) continue
+      const isSkipped = changes.some(
+        ({ change: { group, seek = 0 } }) => this.#groupNames.get(group) === parking.group && seek > parking.offset,
+      )
+      parking.ended = { ...applied, isDropped: state?.outcomeOf(parking.offset) === 'dropped', isSkipped }
     }
   }
 

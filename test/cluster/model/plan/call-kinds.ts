@@ -153,7 +153,9 @@ export const CALL_KINDS: { readonly [O in DrawnOp]: CallKind<O> } = {
         random.pick(DONE),
         ...someOf<Ending>(random, [...DONE, 'throw', 'nack', 'park', 'park', 'park', 'release', 'pauseKey']),
       ],
-      exit: random.pick(['stop', 'stop', 'close', 'kill'] as const),
+      exit: random.pick(['stop', 'close', 'close', 'kill'] as const),
+      timeoutMs: random.pick([undefined, undefined, 200]),
+      closeTimeoutMs: random.pick([undefined, 20, 20]),
     }),
   },
   cancelJob: {

@@ -129,5 +129,6 @@ function drawGroup(random: RandomStream, letters: RandomStream): GroupSettings {
     attemptsMax: random.pick([2, 1_000]),
     deathsMax: random.pick([2, 1_000, 1_000, 1_000]),
     ...(letters.chance(0.4) && { deadLetters: { topic: LETTERS, drop: letters.chance(0.5) } }),
+    passParked: letters.chance(0.2),
   }
 }

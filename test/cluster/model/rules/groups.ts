@@ -173,10 +173,10 @@ function mayHaveLost(part: GroupPartition, job: Job, untilMs: number, skewMs: nu
   return contacts.slice(1).some((ms, at) => ms - contacts[at]! + skewMs >= (job.leaseMs ?? CLOSED_MS))
 }
 
-/** In an ordered group, a job begins when the earlier records of its lock are done, parked or gone. */
+/** In an ordered group, a job begins when the earlier records of its lock are done or gone, or parked if they may be passed. */
 export function* jobsKeepTheirOrder(history: History): Iterable<Violation> {
   for (const part of groupPartitions(history)) {
-    if (part.settings.order === 'none' || part.settings.deathsMax < DEATHS_NEVER) continue
+    if (part.settings.order === 'none' || (passesParked(part) && part.settings.deathsMax < DEATHS_NEVER)) continue
     for (const { stored, beganMs, worker } of part.certainJobs) {
       const lock = part.lockOf(stored)
       const earlier =
@@ -196,12 +196,24 @@ export function* jobsKeepTheirOrder(history: History): Iterable<Violation> {
   }
 }
 
-function hasEnded({ jobs, settings }: GroupPartition, record: StoredRecord, timeMs: number): boolean {
-  const endings = jobs.flatMap(({ stored, endedMs, ending }) =>
-    stored === record && endedMs <= timeMs ? [ending] : [],
-  )
-  const failures = endings.filter(ending => FAILED.includes(ending)).length
-  return failures >= settings.attemptsMax || endings.some(ending => ending === 'park' || DONE.includes(ending))
+function passesParked({ settings }: GroupPartition): boolean {
+  return settings.passParked === true || settings.deadLetters?.drop === true
+}
+
+function hasEnded(part: GroupPartition, record: StoredRecord, timeMs: number): boolean {
+  const runs = part.jobs.filter(({ stored, endedMs }) => stored === record && endedMs <= timeMs)
+  if (runs.some(({ ending }) => DONE.includes(ending))) return true
+  if (!passesParked(part)) return false
+  const failures = runs.filter(({ ending, isAborted }) => isAborted === true || FAILED.includes(ending)).length
+  return failures >= part.settings.attemptsMax || runs.some(({ ending }) => ending === 'park')
+}
+
+export function* seeksEndNoParkedJob(history: History): Iterable<Violation> {
+  for (const { log, group } of groupPartitions(history))
+    for (const { offset } of log.parkings.filter(parking => parking.group === group && parking.ended?.isSkipped)) {
+      const record = log.records[offset]!
+      yield violation('groups', `a seek has ended the parked ${recordText(record)}`, senderOf(record))
+    }
 }
 
 /** Whether a removal, a letter's drop, or a call between the two times, may have ended the record without a handler. */

@@ -259,6 +259,23 @@ const FAULTS: Record<string, [Guarantee, (story: Story) => unknown]> = {
   ],
   'two handlers of one key': ['groups', s => [s.handle(s.append(), { endedMs: 100 }), s.handle(s.append())]],
   'jobs of a key in another order': ['groups', s => [s.append(), s.append()].reverse().map(each => s.handle(each))],
+  'a job that passes a parked one of its key': [
+    'groups',
+    s => {
+      const [first, second] = [s.append(), s.append()]
+      s.handle(first, { ending: 'park' })
+      s.handle(second)
+      s.handle(first)
+    },
+  ],
+  'a seek that ends a parked job': [
+    'groups',
+    s => {
+      const record = s.append()
+      s.park(record, 1)
+      s.log.parkings[0]!.ended = { ...s.entry, isDropped: false, isSkipped: true }
+    },
+  ],
   'a job of a paused key': ['paused', s => [s.call({ op: 'pauseKey', ...IN_GROUP, key: 'k' }), s.handle(s.append())]],
   'a parking without a letter': ['letters', s => s.park(s.append(), 0)],
   'two letters of one parking': ['letters', s => s.park(s.append(), 2)],

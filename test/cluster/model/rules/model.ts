@@ -36,6 +36,7 @@ const SAFETY: readonly Rule[] = [
   groups.erasedJobsAreCancelled,
   groups.locksAreExclusive,
   groups.jobsKeepTheirOrder,
+  groups.seeksEndNoParkedJob,
   pausedKeysWait,
   letters.lettersFollowParkings,
   letters.waitsEndWithTheirJobs,

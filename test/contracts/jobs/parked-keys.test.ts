@@ -1,0 +1,189 @@
+// @module-tag slow
+/** A parked job blocks its key until an operator ends that, and a seek ends no job that it was not meant to skip. */
+import { type Broker, startBroker } from '@millrace/broker'
+import { type Client, connect, type Topic, text } from '@millrace/client'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { addPartitions } from '../keys/add-partitions.ts'
+
+const DAY_MS = 86_400_000
+
+let broker: Broker
+let client: Client
+let jobs: Topic<string>
+/** The values at which handlers fail. */
+let failing: Set<string>
+let done: string[]
+beforeEach(async () => {
+  broker = await startBroker({ topics: { jobs: { partitions: 1 }, failed: {} } })
+  client = connect(broker)
+  jobs = client.topic('jobs', { value: text })
+  failing = new Set(['ann 1'])
+  done = []
+})
+afterEach(async () => {
+  await client.close()
+  await broker.close()
+})
+
+const append = (...values: string[]) => jobs.appendMany(values.map(value => ({ key: value.split(' ')[0]!, value })))
+const idle = () => broker.idle('jobs', 'g')
+const stateAt = async (offset: number) => (await client.groups.find('jobs', 'g', { partition: 0, offset })).state
+
+async function work(options: object = {}) {
+  const worker = jobs
+    .consume({ group: 'g', attemptsMax: 1, logFailures: false, ...options })
+    .run(({ value }, delivery) => {
+      if (value.endsWith('later')) return delivery.release({ delayMs: 30 * DAY_MS })
+      if (failing.has(value)) throw new Error('the database is away')
+      return void done.push(value)
+    })
+  await worker.ready
+  return worker
+}
+
+/** Adds partitions, and continues with a new client, which knows them at once. */
+async function grow() {
+  await addPartitions(client, 'jobs', 4)
+  await client.close()
+  client = connect(broker)
+  jobs = client.topic('jobs', { value: text })
+}
+
+async function http(method: string, path: string, body?: object) {
+  const init = { method, ...(body !== undefined && { body: JSON.stringify(body) }) }
+  return await (await fetch(`${broker.url}/v1/topics/jobs/groups/g/${path}`, init)).json()
+}
+
+test('a key waits behind its parked job, which every view shows, until a retry', async () => {
+  await work()
+  const [, second] = await append('ann 1', 'ann 2', 'bob 1', 'ann 3')
+  await idle()
+  expect(done).toEqual(['bob 1'])
+  expect((await client.groups.describe('jobs', 'g')).partitions[0]).toMatchObject({ parked: 1, parkedKeys: 1 })
+  expect(await http('GET', 'keys')).toMatchObject({ keys: [{ key: 'ann', reason: 'parked', records: 2, offset: 0 }] })
+  expect(await client.groups.find('jobs', 'g', second!)).toMatchObject({ state: 'ahead', behindParked: 0 })
+  await expect(client.groups.wait('jobs', 'g', second!, { timeoutMs: 1_000 })).rejects.toThrow(/behind the parked job/)
+  failing.clear()
+  expect(await client.groups.retry('jobs', 'g')).toBe(1)
+  await idle()
+  expect(done).toEqual(['bob 1', 'ann 1', 'ann 2', 'ann 3'])
+})
+
+test.for<[string, () => Promise<unknown>]>([
+  ['a drop', () => client.groups.drop('jobs', 'g')],
+  ['a cancel', () => client.groups.cancel('jobs', 'g', { partition: 0, offset: 0 })],
+  ['passParked', () => client.groups.alter('jobs', 'g', { passParked: true })],
+])('%s lets a partition go on', async ([, free]) => {
+  await work({ order: 'partition' })
+  await append('ann 1', 'bob 1')
+  await idle()
+  expect(done).toEqual([])
+  await free()
+  await expect.poll(() => done).toEqual(['bob 1'])
+})
+
+test('a key goes on if its dead letter drops the job, and not otherwise', async () => {
+  await work({ deadLetters: { topic: 'failed' } })
+  await append('ann 1', 'ann 2')
+  await idle()
+  expect(done).toEqual([])
+  await client.groups.alter('jobs', 'g', { deadLetters: { topic: 'failed', drop: true } })
+  failing.add('bob 1')
+  await append('bob 1', 'bob 2')
+  await idle()
+  expect(done).toEqual(['bob 2'])
+})
+
+test('with passParked, a retry says that later jobs may have run', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  await work({ passParked: true })
+  await append('ann 1', 'ann 2')
+  await idle()
+  failing.clear()
+  await client.groups.retry('jobs', 'g')
+  await idle()
+  expect(done).toEqual(['ann 2', 'ann 1'])
+  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/later jobs pass 1 retried record/), 'MillraceWarning')
+})
+
+test('a job waits in an added partition for the parked one of its key', async () => {
+  const keys = ['a', 'b', 'c', 'd']
+  failing = new Set(keys.map(key => `${key} 1`))
+  await work()
+  await append(...failing)
+  await idle()
+  await grow()
+  await work()
+  const placed = await append(...keys.map(key => `${key} 2`))
+  expect(placed.some(({ partition }) => partition > 0)).toBe(true)
+  await idle()
+  expect(done).toEqual([])
+  failing.clear()
+  await client.groups.retry('jobs', 'g')
+  await expect.poll(() => done).toHaveLength(8)
+  for (const key of keys) expect(done.filter(value => value.startsWith(key))).toEqual([`${key} 1`, `${key} 2`])
+})
+
+describe('a seek', () => {
+  test.for([
+    ['with newer records', ['cy 1']],
+    ['in a quiet partition', []],
+  ] as const)('back by two hours ends no older job %s, also when it is repeated', async ([, newer]) => {
+    const worker = await work()
+    await append('ann 1', 'bob later', 'dan 1', 'ann 2', 'bob 2')
+    await idle()
+    await broker.advanceTime(DAY_MS)
+    const { timestamp } = await client.topic('failed', { value: text }).append({ value: 'the time' })
+    await append(...newer)
+    await idle()
+    await worker.stop()
+    const { dueTime } = (await client.groups.openRecords('jobs', 'g', { state: 'waiting' })).records[0]!
+    for (const hours of [2, 1.9])
+      expect(await client.groups.seek('jobs', 'g', { time: timestamp - hours * 3_600_000 })).toMatchObject([
+        { to: 5, kept: 4 },
+      ])
+    expect(await Promise.all([0, 1, 2, 3, 4].map(stateAt))).toEqual(['parked', 'waiting', 'done', 'ahead', 'ahead'])
+    expect((await client.groups.openRecords('jobs', 'g', { state: 'waiting' })).records).toMatchObject([{ dueTime }])
+    failing.clear()
+    await work()
+    await client.groups.retry('jobs', 'g')
+    await idle()
+    expect(done.toSorted()).toEqual(['ann 1', 'ann 2', ...newer, ...newer, 'dan 1'])
+  })
+
+  test.for(['latest', { offset: 4 }] as const)('to %j skips a backlog, but no parked job', async to => {
+    const worker = await work()
+    await append('ann 1', 'bob later')
+    await idle()
+    await worker.stop()
+    await append('ann 2', 'cy 1')
+    expect(await http('POST', 'seek', { to: 4, dryRun: true })).toMatchObject({ partitions: [{ kept: 1, skipped: 3 }] })
+    await client.groups.seek('jobs', 'g', to)
+    expect(await Promise.all([0, 1, 2, 3].map(stateAt))).toEqual(['parked', 'done', 'done', 'done'])
+    await work()
+    await append('ann 3', 'bob 3')
+    await idle()
+    expect(done).toEqual(['bob 3'])
+  })
+})
+
+test.for(['an operator', 'a handler'])('the pause of %s holds in added partitions without order', async by => {
+  const keys = ['a', 'b', 'c', 'd']
+  await client.groups.ensure('jobs', 'g', { order: 'none', attemptsMax: 1 })
+  await jobs
+    .consume({ group: 'g' })
+    .run(({ value }, delivery) => (failing.delete(value) ? delivery.pauseKey() : void done.push(value))).ready
+  if (by === 'an operator') for (const key of keys) await client.groups.pause('jobs', 'g', { key })
+  else failing = new Set(keys.map(key => `${key} 1`))
+  await append(...keys.map(key => `${key} 1`))
+  await idle()
+  await grow()
+  await work()
+  await append(...[...keys, 'free'].map(key => `${key} 2`))
+  await expect.poll(() => done).toContain('free 2')
+  await idle()
+  expect(done).toEqual(['free 2'])
+  for (const key of keys) await client.groups.resume('jobs', 'g', { key })
+  await expect.poll(() => done).toHaveLength(9)
+  expect(await client.groups.pausedKeys('jobs', 'g')).toEqual([])
+})

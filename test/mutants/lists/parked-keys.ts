@@ -1,0 +1,55 @@
+/** Defects that let a job overtake a parked one of its key, or end a job that nobody has given up. */
+import type { Edit } from '../planting/defect.ts'
+import type { Mutant } from './mutant.ts'
+
+const GROUPS = 'topics/features/groups'
+const UNIT = `${GROUPS}/dispatch/parked-keys.test.ts`
+const CONTRACT = 'test/contracts/jobs/parked-keys.test.ts'
+
+function mutant(name: string, description: string, edit: Edit, test?: Mutant['test']): Mutant {
+  return { name, description, edits: [edit], ...(test === undefined ? { simulation: 'partitions' } : { test }) }
+}
+
+export const PARKED_KEYS: readonly Mutant[] = [
+  mutant(
+    'parked-job-is-passed',
+    'the later jobs of a key run while an earlier one is parked',
+    { file: `${GROUPS}/changes/retry-policy.ts`, from: 'mayBlockKeys === true && !letsPass', to: 'false' },
+    [CONTRACT, 'a key waits behind its parked job'],
+  ),
+  mutant('parking-revokes-nothing', 'a member keeps the later records of the key that it has parked', {
+    file: `${GROUPS}/state/apply-ends.ts`,
+    from: ' && ledger.listed.all.get(offset)?.blocksKey !== true',
+    to: '',
+  }),
+  mutant(
+    'parking-holds-the-whole-hash',
+    'a key waits for the parked record of another with the same hash',
+    { file: `${GROUPS}/dispatch/parked-keys.ts`, from: ' && (digests![i] ?? digest) === digest', to: '' },
+    [UNIT, 'none with the same hash'],
+  ),
+  mutant(
+    'added-partition-passes-a-parked-job',
+    'a moved key continues in its new partition',
+    { file: `${GROUPS}/dispatch/queue-reports.ts`, from: ' || stopped.parked.has(key)', to: '' },
+    [UNIT, 'none with the same hash'],
+  ),
+  mutant(
+    'seek-ends-parked-jobs',
+    'a seek cancels the parked records that it passes',
+    { file: `${GROUPS}/state/consumer-group-state.ts`, from: '(at.level ?? 0) >= KEEPS_PARKED_LEVEL', to: 'false' },
+    [CONTRACT, 'skips a backlog, but no parked job'],
+  ),
+  mutant(
+    'seek-back-skips-blocked-jobs',
+    'jobs that wait for their key count as a backlog',
+    { file: `${GROUPS}/reads/backlog.ts`, from: ' && !heldUp.has(hash)', to: '' },
+    [CONTRACT, 'in a quiet partition'],
+  ),
+  mutant(
+    'added-partition-inherits-no-pause',
+    'an unordered group opens in an added partition without its paused keys',
+    { file: `${GROUPS}/leader/inherited-pauses.ts`, from: '[...byDigest.values()]', to: '[]' },
+    [CONTRACT, 'the pause of an operator holds'],
+  ),
+]
