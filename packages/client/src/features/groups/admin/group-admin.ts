@@ -157,8 +157,11 @@ export interface SeekOptions extends CallOptions {
 
 /** A partition's offsets before and after `groups.seek()`. */
 export interface SoughtPartition {
+  /** The partition's number, from 0. */
   readonly partition: number
+  /** The group's cursor before the seek. */
   readonly from: number
+  /** The offset from which all records run. */
   readonly to: number
   /** Number of records before `to` that stay unfinished, such as parked ones. Absent if there are none. */
   readonly kept?: number
