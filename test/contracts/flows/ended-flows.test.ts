@@ -1,5 +1,6 @@
 /** What becomes of jobs, dead letters and last records around the end of their flow. */
 import { connect, text } from '@millrace/client'
+import { MillraceError } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { startMemoryNodes } from '../../../packages/broker/src/testing/memory-nodes.ts'
 import { CONSUMER_LIMITS } from '../../../packages/topics/src/features/groups/tables/consumer-limits.ts'
@@ -110,6 +111,19 @@ test('the jobs of a cancelled flow continue, and their partition forgets the flo
   await expect.poll(() => handled).toEqual(['a', 'b'])
   await expect.poll(() => topics.partition('rows', 0)!.results.receivers()).toEqual([])
   expect(await client.flows.get(FLOW)).not.toHaveProperty('openJobs')
+})
+
+test('no job runs after a cancel in a partition that the home has not known', async () => {
+  const { client, topics, topic, schedule, append, rows, work } = await start()
+  await client.flows.cancel(await schedule(1), { jobs: true })
+  const handled = work()
+  await expect.poll(rows).toMatchObject({ members: [{ connected: true }] })
+  const reports = vi.spyOn(topics.peers, 'reportJobs').mockRejectedValue(new MillraceError('NO_LEADER', 'down'))
+  await append('cancelled')
+  await topic('rows').append({ value: 'marker' })
+  await expect.poll(() => reports.mock.calls.length).toBeGreaterThan(1)
+  reports.mockRestore()
+  await expect.poll(() => handled).toEqual(['marker'])
 })
 
 test.for(['finished', 'cancelled'])(

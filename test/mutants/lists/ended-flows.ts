@@ -18,18 +18,24 @@ export const ENDED_FLOWS: readonly Mutant[] = [
       from: 'records !== undefined && !this.#staysForFlow(group, offset)',
       to: 'records !== undefined',
     },
-    'until the flow ends by retry',
+    'a dead letter leaves the job of a flow parked',
   ),
   mutant(
     'cancel-forgets-open-jobs',
     'a second cancel succeeds, and the jobs run',
     { file: `${RESULTS}/state/closed-flows.ts`, from: 'closed.keepsOpen ?', to: 'false ?' },
-    'that cancel has left',
+    'has left can be cancelled',
+  ),
+  mutant(
+    'first-job-asks-no-home',
+    'a job runs after its flow was cancelled',
+    { file: `${RESULTS}/leader/unconfirmed-flows.ts`, from: 'nowMs - sinceMs < HOME_WAIT_MS', to: 'false' },
+    'that the home has not known',
   ),
   mutant(
     'new-flow-counts-old-jobs',
     'a flow begins while partitions track the ended one with its id',
     { file: `${RESULTS}/state/flow-table.ts`, from: 'this.isClosing(id) && mayRestart(', to: 'false && mayRestart(' },
-    'id of a cancelled flow begins a new one',
+    'flow begins a new one',
   ),
 ]
