@@ -1,4 +1,4 @@
-/** Defects that let a record overtake a running handler of its key. */
+/** Defects that let a record overtake a running handler of its key, or a crash park a healthy job. */
 import type { Edit } from '../planting/defect.ts'
 import type { Mutant } from './mutant.ts'
 
@@ -15,7 +15,7 @@ export const RUNNING_HANDLERS: readonly Mutant[] = [
     'timeout-frees-the-key',
     'the failure of a timed-out handler is sent while it runs',
     { file: PARTITION, from: 'record.isOverdue && record.holdsKey', to: 'false' },
-    'with the order key a handler keeps its key after a timeout',
+    'a handler keeps its key after',
   ),
   mutant(
     'close-frees-the-key',
@@ -27,6 +27,14 @@ export const RUNNING_HANDLERS: readonly Mutant[] = [
     'close-frees-a-cancelled-key',
     'a member that leaves overlooks the handlers of cancelled records',
     { file: `${MEMBER}/held-records.ts`, from: ', ...this.#cancelled.values()]', to: ']' },
-    'a cancelled handler keeps its key after close',
+    'a cancelled handler keeps its key after',
   ),
+  {
+    name: 'crash-parks-an-accompanied-job',
+    description: 'a job is parked for the crash that a job of another group has caused',
+    edits: [
+      { file: 'topics/features/groups/changes/lost-members.ts', from: ' && !holdings.isAccompanied(offset)', to: '' },
+    ],
+    test: ['test/contracts/jobs/crashing-process.test.ts', 'is not parked by the crash'],
+  },
 ]

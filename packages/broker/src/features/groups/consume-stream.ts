@@ -363,7 +363,11 @@ class MemberStream {
     this.#keepReports(request)
     // Partitions use new credit in the order in which they are woken. The settlements would wake the last one served first.
     if (request.grant > 0) this.#wakeInTurn()
-    const isLarge = workOf(request.begun) + workOf(request.settlements) > WORK_PER_STEP
+    const isLarge = workOf(request.accompanied) + workOf(request.begun) + workOf(request.settlements) > WORK_PER_STEP
+    for (const { partition, fence, offsets } of request.accompanied) {
+      if (isLarge) await this.#pause()
+      this.#links.get(partition)?.host.accompanied(group, this.member, Number(fence), offsetsOf(offsets))
+    }
     for (const { partition, fence, offsets } of request.begun) {
       if (isLarge) await this.#pause()
       this.#links.get(partition)?.host.begun(group, this.member, Number(fence), offsetsOf(offsets))

@@ -6,8 +6,8 @@ import type { ListedRecord } from '../state/listed-records.ts'
 
 const REASON = /^(?:1 member was lost while it|\d+ members were lost while they) held it$/
 
-export function lastDeathReason(deathsMax: number): string {
-  return deathsMax === 1 ? '1 member was lost while it held it' : `${deathsMax} members were lost while they held it`
+export function lastDeathReason(deaths: number): string {
+  return deaths === 1 ? '1 member was lost while it held it' : `${deaths} members were lost while they held it`
 }
 
 /** A record's failed attempts and deaths as users count them. */

@@ -42,7 +42,7 @@ export function lostMembers(
 export function lostEnds(
   lost: ReadonlyMap<number, Member>,
   { handOuts }: State,
-  holdings: Pick<Holdings, 'hasBegun'>,
+  holdings: Pick<Holdings, 'hasBegun' | 'isAccompanied'>,
   settings: PartitionSettings,
 ): readonly HandOutEnd[] {
   if (lost.size === 0) return []
@@ -51,27 +51,31 @@ export function lostEnds(
     const { connection, credit } = lost.get(member)!
     if (connection === 'left' || credit.isStopping === true) return []
     const isKnown = credit.handlers !== undefined
-    return deathsOf(fence, isKnown ? [...records].filter(([at]) => holdings.hasBegun(at)) : [...records], settings)
+    const started = isKnown ? [...records].filter(([at]) => holdings.hasBegun(at)) : [...records]
+    return deathsOf(fence, started, holdings, settings)
   })
   return [...deaths, ...held.map(({ fence }): HandOutEnd => ({ fence, outcome: 'returned' }))]
 }
 
 /**
  * Counts the member's loss against each record that it had started, and parks those that reach `deathsMax` losses: they
- * may be crashing the members.
+ * may be crashing the members. A record is spared if the member has said that another job may be the cause.
  */
 function deathsOf(
   fence: number,
   records: readonly (readonly [number, OpenRecord])[],
+  holdings: Pick<Holdings, 'isAccompanied'>,
   settings: PartitionSettings,
 ): readonly HandOutEnd[] {
   const { deathsMax } = settings
-  const isLast = ({ deaths }: OpenRecord): boolean => deaths + 1 >= deathsMax
-  const error = lastDeathReason(deathsMax)
-  const parked = records.filter(([, record]) => isLast(record)).map(([offset]) => offset)
-  const died = records.filter(([, record]) => !isLast(record)).map(([offset]) => offset)
+  const isLast = ([offset, { deaths }]: readonly [number, OpenRecord]): boolean =>
+    deaths + 1 >= deathsMax && !holdings.isAccompanied(offset)
+  const died = records.filter(record => !isLast(record)).map(([offset]) => offset)
   const ends: HandOutEnd[] = []
-  if (parked.length > 0) ends.push({ fence, offsets: parked, ...parking(settings), error })
+  for (const [deaths, parked] of Map.groupBy(records.filter(isLast), ([, record]) => record.deaths + 1)) {
+    const offsets = parked.map(([offset]) => offset)
+    ends.push({ fence, offsets, ...parking(settings), error: lastDeathReason(deaths) })
+  }
   if (died.length > 0) ends.push({ fence, offsets: died, outcome: 'died', error: 'the member was lost' })
   return ends
 }

@@ -13,6 +13,8 @@ export class Holdings {
   readonly #locks = new OffsetMap()
   /** By offset: 1 if the member reported starting the record, 0 if it returned the record unstarted. */
   readonly #begun = new OffsetMap()
+  /** Suspects that share their member's process with other jobs, so that a crash does not prove them guilty. */
+  readonly #accompanied = new Set<number>()
   /** Hand-out time by offset. Tracked only while a per-key rate limit is set. */
   readonly #tookMs = new Map<number, number>()
 
@@ -85,6 +87,7 @@ export class Holdings {
   delete(offset: number): void {
     this.#locks.delete(offset)
     this.#begun.delete(offset)
+    if (this.#accompanied.size > 0) this.#accompanied.delete(offset)
     if (this.#tookMs.size > 0) this.#tookMs.delete(offset)
   }
 
@@ -97,6 +100,7 @@ export class Holdings {
   deleteRun(from: number, to: number): void {
     this.#locks.deleteRange(from, to)
     this.#begun.deleteRange(from, to)
+    if (this.#accompanied.size > 0) for (let offset = from; offset < to; offset++) this.#accompanied.delete(offset)
   }
 
   /** Records that the member has started handling these records. */
@@ -110,6 +114,14 @@ export class Holdings {
   /** No handler has started these records, even if the member had announced them. */
   notBegun(offsets: readonly number[]): void {
     for (const offset of offsets) if (this.#locks.has(offset)) this.#begun.set(offset, 0)
+  }
+
+  accompanied(offsets: readonly number[]): void {
+    for (const offset of offsets) if (this.#locks.has(offset)) this.#accompanied.add(offset)
+  }
+
+  isAccompanied(offset: number): boolean {
+    return this.#accompanied.has(offset)
   }
 
   /** Undefined if the member has said nothing about the record. */
