@@ -124,6 +124,26 @@ test('a job waits in an added partition for the parked one of its key', async ()
   for (const key of keys) expect(done.filter(value => value.startsWith(key))).toEqual([`${key} 1`, `${key} 2`])
 })
 
+test.for(['before', 'after'])(
+  'a key passes a job that its flow counts as failed, scheduled %s the parking',
+  async when => {
+    const partOf = { topic: 'failed', id: 'import' }
+    const after = { topic: 'jobs', group: 'g', jobs: 3 }
+    const schedule = () =>
+      client.topic('failed', { value: text }).schedule({ id: 'import', value: 'done', after, onParked: 'count' })
+    await work()
+    if (when === 'before') await schedule()
+    await jobs.appendMany(['ann 1', 'ann 2', 'ann 3'].map(value => ({ key: 'ann', value, partOf })))
+    await idle()
+    if (when === 'after') {
+      expect(done).toEqual([])
+      await schedule()
+    }
+    await expect.poll(() => client.flows.get(partOf)).toMatchObject({ state: 'finished' })
+    expect([done, await stateAt(0)]).toEqual([['ann 2', 'ann 3'], 'parked'])
+  },
+)
+
 describe('a seek', () => {
   test.for([
     ['with newer records', ['cy 1']],

@@ -80,7 +80,8 @@ export class ReportReceiver {
   }
 
   #storedAnswer(id: string): JobsAnswer {
-    const after = this.#term.tables.flows.waiting.get(id)?.after ?? []
+    const { tables, options } = this.#term
+    const after = tables.flows.get(id, options.timeMs())?.after ?? []
     const waitsForParked = (group: string): boolean => after.some(one => one.group === group && !one.countsParked)
     const countingGroups = after.map(({ group }) => group).filter(group => !waitsForParked(group))
     return create(JobsAnswerSchema, { state: this.#stateOf(id), isStored: true, countingGroups })
