@@ -54,8 +54,8 @@ export const DEAD_LETTERS: readonly Mutant[] = [
     'the leader does not check the key when it proposes a letter',
     {
       file: HOST,
-      from: 'isErased ? undefined : records',
-      to: 'records',
+      from: 'offset < erasures.erasedBelow(draft.key) ?',
+      to: 'false ?',
     },
     [CONTRACT, 'an erasure between the read of a record and its proposal prevents the letter'],
   ),

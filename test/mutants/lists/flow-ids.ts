@@ -21,7 +21,7 @@ export const FLOW_IDS: readonly Mutant[] = [
     name: 'closed-jobs-are-kept',
     description: 'the jobs of a flow that is over belong to the next one with its id',
     simulation: 'flow-ids',
-    edits: [{ file: CHANGES, from: '    }\n    jobs.forget(flow)', to: '    }' }],
+    edits: [{ file: CHANGES, from: '  }\n  jobs.forget(flow)', to: '  }' }],
   },
   {
     name: 'jobs-outlive-the-topic-of-their-flow',

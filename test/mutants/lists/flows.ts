@@ -159,7 +159,7 @@ const ENDS: readonly Mutant[] = [
     description: 'a last record comes because the conditions of the one that it has replaced hold',
     simulation,
     seeds: 1_000,
-    edits: [{ file: TABLE, from: ' && before.index === startIndex', to: '' }],
+    edits: [{ file: TABLE, from: 'WAITING && before.index === startIndex', to: 'WAITING' }],
   },
   {
     name: 'ended-flow-begins-again',
@@ -262,7 +262,7 @@ const CANCELS: readonly Mutant[] = [
     description: 'a cancel reaches only the partitions that have reported jobs',
     simulation,
     seeds: 1_000,
-    edits: [{ file: TABLE, from: 'end.notified', to: '[]' }],
+    edits: [{ file: TABLE, from: '0) this.counts.notify(id, end.notified', to: '0) this.counts.notify(id, []' }],
   },
   {
     name: 'cancel-leaves-jobs-with-workers',
