@@ -4,6 +4,7 @@ import { visible } from '../base/bytes.ts'
 import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
 import type { Place } from '../base/place.ts'
+import { named } from '../base/quantities.ts'
 import { clock } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { Heads } from '../parts/heads.tsx'
@@ -23,13 +24,15 @@ export function ActivityPage({ place }: { readonly place: Place }): VNode {
   const filter = place.query.get('filter') ?? ''
   const polled = usePoll(signal => call('ConsoleService', 'listEvents', { filter }, signal), filter, 5_000)
   const events = polled.data?.events ?? []
+  // A node that does not answer keeps its events to itself.
+  const source = polled.data === undefined ? '' : `From ${named('node', polled.data.nodes)}. `
   return (
     <>
       <Title>Activity</Title>
       <section class="sheet" aria-label="Activity">
         <div class="head">
           <Filter place={place} label="Filter by topic, group or who" />
-          <span class="soft">Nodes remember it until they are restarted.</span>
+          <span class="soft">{source}Nodes remember it until they are restarted.</span>
         </div>
         <Freshness {...polled} />
         {polled.data !== undefined && events.length === 0 && <p class="empty">Nothing has happened.</p>}
