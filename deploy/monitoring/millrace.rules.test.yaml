@@ -27,6 +27,9 @@ tests:
     name: a full disk
     input_series:
       - { series: 'millrace_accepts_appends{job="millrace",instance="a"}', values: '1x5 0x10' }
+      - { series: 'millrace_topic_bytes{job="millrace",instance="a",topic="jobs"}', values: '1024x15' }
+      - { series: 'millrace_topic_bytes{job="millrace",instance="a",topic="orders"}', values: '4096x15' }
+      - { series: 'millrace_topic_bytes{job="millrace",instance="b",topic="other"}', values: '9999x15' }
     alert_rule_test:
       - { eval_time: 5m, alertname: MillraceDiskFull, exp_alerts: [] }
       - eval_time: 8m
@@ -35,7 +38,7 @@ tests:
           - exp_labels: { severity: page, job: millrace, instance: a }
             exp_annotations:
               summary: 'The disk of a is full'
-              description: 'Shorten the retention of a large topic, or free disk space. Retention does not apply with cleanupPolicy compact.'
+              description: 'The largest topics: orders (4kiB) jobs (1kiB). Add disk space, or limit a topic, as with `millrace topics alter TOPIC --retention 30d`.'
   - interval: 1m
     name: state that fills the memory
     input_series:
@@ -56,6 +59,9 @@ tests:
     input_series:
       - { series: 'millrace_disk_free_bytes{job="millrace",instance="a"}', values: '1800-2x70' }
       - { series: 'millrace_disk_size_bytes{job="millrace",instance="a"}', values: '7000x70' }
+      - { series: 'millrace_topic_bytes{job="millrace",instance="a",topic="jobs"}', values: '1024x70' }
+      - { series: 'millrace_topic_bytes{job="millrace",instance="a",topic="orders"}', values: '4096x70' }
+      - { series: 'millrace_topic_bytes{job="millrace",instance="b",topic="other"}', values: '9999x70' }
     alert_rule_test:
       - { eval_time: 30m, alertname: MillraceDiskFullSoon, exp_alerts: [] }
       - eval_time: 70m
@@ -63,7 +69,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: millrace, instance: a }
             exp_annotations:
-              summary: 'The disk of a will be full within a day'
+              summary: 'The disk of a will be full within a week'
+              description: 'The largest topics: orders (4kiB) jobs (1kiB). Add disk space, or limit a topic, as with `millrace topics alter TOPIC --retention 30d`.'
   - interval: 1m
     name: a stuck worker
     input_series:

@@ -69,13 +69,14 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'The disk of {{ $labels.instance }} is full'
-          description: 'Shorten the retention of a large topic, or free disk space. Retention does not apply with cleanupPolicy compact.'
+          description: 'The largest topics:{{ range query (printf "sort_desc(topk(3, millrace_topic_bytes{instance=%q}))" $labels.instance) }} {{ .Labels.topic }} ({{ .Value | humanize1024 }}B){{ end }}. Add disk space, or limit a topic, as with `millrace topics alter TOPIC --retention 30d`.'
       - alert: MillraceDiskFullSoon
-        expr: millrace_disk_free_bytes / millrace_disk_size_bytes < 0.3 and predict_linear(millrace_disk_free_bytes[6h], 86400) < 0
+        expr: millrace_disk_free_bytes / millrace_disk_size_bytes < 0.3 and predict_linear(millrace_disk_free_bytes[6h], 7 * 86400) < 0
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: 'The disk of {{ $labels.instance }} will be full within a day'
+          summary: 'The disk of {{ $labels.instance }} will be full within a week'
+          description: 'The largest topics:{{ range query (printf "sort_desc(topk(3, millrace_topic_bytes{instance=%q}))" $labels.instance) }} {{ .Labels.topic }} ({{ .Value | humanize1024 }}B){{ end }}. Add disk space, or limit a topic, as with `millrace topics alter TOPIC --retention 30d`.'
       - alert: MillraceStateMemoryFull
         expr: sum without (kind) (millrace_state_memory_bytes) / millrace_state_memory_limit_bytes > 0.9
         for: 5m
@@ -299,7 +300,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'Group {{ $labels.group }} of {{ $labels.topic }} has been paused for a day, and {{ $value }} records wait'
-          description: 'Retention may remove them. `millrace groups resume` hands them out.'
+          description: '`millrace groups resume` hands them out.'
       - alert: MillraceRecordsParked
         expr: sum without (instance, pod, node, zone) (millrace_group_parked_records) > 0
         for: 5m
