@@ -208,3 +208,14 @@ test('the catalogue remembers who has set what over a restart', { tags: ['slow']
   await start(2 * DAY_MS, expectSettings(DAY_MS))
   await start(3 * DAY_MS, expectSettings(3 * DAY_MS))
 })
+
+test('a setting that is on or off changes in both directions, by a program and by an operator', async () => {
+  await ensure({})
+  for (const passParked of [true, false, true]) {
+    await deploy({ passParked })
+    expect(await group()).toMatchObject({ passParked })
+  }
+  expect(await admin.groups.alter(topic, 'g', { passParked: false })).toMatchObject({ passParked: false })
+  await deploy({ passParked: true })
+  expect(await group()).toMatchObject({ passParked: false })
+})

@@ -86,7 +86,7 @@ export function changedSettings(
   checkKeyLimits(order, changed)
   const deadLetters = change?.deadLetters === undefined ? settings.deadLetters : letterSettings(change.deadLetters)
   const passParked = change?.passParked ?? settings.passParked === true
-  return { ...changed, isPaused: change?.paused ?? settings.isPaused, deadLetters, ...(passParked && { passParked }) }
+  return { ...changed, isPaused: change?.paused ?? settings.isPaused, deadLetters, passParked }
 }
 
 function letterSettings({ topic, drop }: DeadLetters): GroupSettings['deadLetters'] {
