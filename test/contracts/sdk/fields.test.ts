@@ -140,6 +140,7 @@ describe('settings of a consumer group', () => {
     ratePerSecond: 250,
     keyConcurrency: 4,
     keyRatePerSecond: 25,
+    passParked: true,
     paused: true,
   }
   beforeAll(async () => {

@@ -50,6 +50,6 @@ export const PARKED_KEYS: readonly Mutant[] = [
     'added-partition-inherits-no-pause',
     'an unordered group opens in an added partition without its paused keys',
     { file: `${GROUPS}/leader/inherited-pauses.ts`, from: '[...byDigest.values()]', to: '[]' },
-    [CONTRACT, 'the pause of an operator holds'],
+    [CONTRACT, 'holds in added partitions without order'],
   ),
 ]

@@ -13,6 +13,7 @@ const WITH_STATE = [
   'broker/src/core/read/key-watch.ts',
   'broker/src/features/groups/handed-out.ts',
   'client/src/base/running-clock.ts',
+  'client/src/features/groups/member/process-trials.ts',
   'kafka/src/batch/pack.ts',
   'log-store/src/disk/node-disk.ts',
 ].map(path => new URL(path, PACKAGES))

@@ -113,9 +113,6 @@ export class CrashTrials {
   }
 }
 
-/** The trials of all clients, because a crash ends the whole process. */
-export const TRIALS_OF_PROCESS: CrashTrials = new CrashTrials()
-
 function isDecisive({ crashesLeft }: Suspect): boolean {
   return crashesLeft <= 1
 }
