@@ -138,13 +138,13 @@ test('a record that fails comes again, its key waits for it, and after the last 
     seen.push(`${value.n} ${attempt}`)
     if (value.n === 0) throw new Error('no such customer')
   })
-  await expect.poll(() => seen.includes('2 1')).toBe(true)
-  expect(seen.toSorted()).toEqual(['0 1', '0 2', '1 1', '2 1'])
-  expect(seen.indexOf('2 1')).toBeGreaterThan(seen.indexOf('0 2'))
-  const [partition] = (await client.groups.describe('jobs', 'g')).partitions
-  expect(partition).toMatchObject({ parked: 1, failed: [{ offset: 0, attempts: 2, error: 'no such customer' }] })
+  const partition = async () => (await client.groups.describe('jobs', 'g')).partitions[0]
+  const failed = [{ offset: 0, attempts: 2, error: 'no such customer' }]
+  await expect.poll(partition).toMatchObject({ parked: 1, unsettled: 2, failed })
+  expect(seen.toSorted()).toEqual(['0 1', '0 2', '1 1'])
   expect(await client.groups.releaseParked('jobs', 'g', { drop: true })).toBe(1)
-  expect((await client.groups.describe('jobs', 'g')).partitions[0]).toMatchObject({ parked: 0, unsettled: 0 })
+  await expect.poll(partition).toMatchObject({ parked: 0, unsettled: 0 })
+  expect(seen.slice(3)).toEqual(['2 1'])
   await worker.stop()
 })
 

@@ -33,7 +33,11 @@ async function append(count: number): Promise<void> {
 test('without onFailure, the first ten errors are logged, and the record keeps the message', async () => {
   jobs.consume(ONCE).run(fail)
   await append(30)
-  expect(logged.mock.calls[0]).toEqual(['millrace: group g: attempt 1 of jobs/0 offset 0 has failed:', BUG])
+  const parked = 'is parked until a retry or drop (millrace groups keys jobs g lists what waits behind it)'
+  expect(logged.mock.calls[0]).toEqual([
+    `millrace: group g: attempt 1 of jobs/0 offset 0 has failed, and ${parked}:`,
+    BUG,
+  ])
   expect(logged.mock.calls.slice(10)).toEqual([[expect.stringContaining('further failures are not logged')]])
   expect(await client.groups.find('jobs', 'g', { partition: 0, offset: 0 })).toMatchObject({ error: BUG.message })
 })

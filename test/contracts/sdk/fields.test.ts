@@ -159,7 +159,8 @@ describe('settings of a consumer group', () => {
     expect(JSON.parse(await millrace('groups', 'describe', 'work', 'billing', '--json'))).toEqual(described)
     expect(JSON.parse(await millrace('groups', 'list', 'work', '--json'))).toEqual([described])
     const [, row] = (await millrace('groups', 'describe', 'work', 'billing')).split('\n')
-    expect(row).toMatch(new RegExp(`\\b${name === 'paused' ? name : written(field, value)}\\b`))
+    const words: Record<string, string> = { paused: 'paused', passParked: 'keys pass parked records' }
+    expect(row).toMatch(new RegExp(`\\b${words[name] ?? written(field, value)}\\b`))
     expectInReference(name, field, GROUP_MEANINGS[name as keyof typeof GROUP_FIELDS])
   })
 })

@@ -87,6 +87,7 @@ test('records that came behind waiting ones since the row was read are not taken
     waiting: 2,
     parked: 0,
     pausedKeys: 0,
+    parkedKeys: 0,
     oldestOpenTime: String(NOW - 60_000),
   }
   const partitions = [{ ...counts, leaderNode: 1, stoppedAt: '0', members: [{ member: '1', connected: true }] }]

@@ -32,7 +32,7 @@ function drop({ stepsMax = Number.POSITIVE_INFINITY, leaderless = -1 }) {
       return { nodesMissing: [], records: [0, 1].map(at => ({ partition: at, record: { offset: 0n, error: '' } })) }
     if (partition === leaderless) throw new MillraceError('NO_LEADER', 'no leader')
     dropped.push(partition)
-    return { released: 1, unreadTombstones: 0 }
+    return { released: 1, unreadTombstones: 0, overtaken: 0 }
   }
   const request = create(ReleaseMatchingRequestSchema, { topic: 'jobs', group: 'g', drop: true, recordsMax: 2 })
   const answer = releaseMatching({ call } as unknown as BrokerContext, request, { access } as unknown as Call)
@@ -46,7 +46,12 @@ test('a token that ends during the search refuses the call, and nothing is dropp
 })
 
 test('a token that ends between two partitions does not refuse the call', async () => {
-  await expect(drop({ stepsMax: 2 }).answer).resolves.toEqual({ released: 2, more: false, unreadTombstones: 0 })
+  await expect(drop({ stepsMax: 2 }).answer).resolves.toEqual({
+    released: 2,
+    more: false,
+    unreadTombstones: 0,
+    overtaken: 0,
+  })
 })
 
 test.for([
