@@ -1,16 +1,44 @@
 /** What the SDK, HTTP and the command say about a change of a consumer group that has succeeded. */
 import { unreadTombstoneWarnings } from './erasure-status.ts'
+import type { SoughtPartition } from './gen/millrace/v1alpha1/groups_pb.ts'
 
-export function groupChangeWarnings(
-  request: Parameters<typeof unreadTombstoneWarnings>[0],
-  answer: { readonly unreadTombstones?: number; readonly overtaken?: number },
-): readonly string[] {
-  const { overtaken = 0 } = answer
-  const warnings = unreadTombstoneWarnings(request, answer)
-  if (overtaken === 0) return warnings
-  const records = overtaken === 1 ? '1 retried record' : `${overtaken} retried records`
-  return [
-    ...warnings,
-    `group ${request.group} of ${request.topic} has let later jobs pass ${records}: those may have run already`,
-  ]
+type Request = Parameters<typeof unreadTombstoneWarnings>[0]
+
+interface Answer {
+  readonly unreadTombstones?: number
+  readonly overtaken?: number
+  readonly partitions?: readonly SoughtPartition[]
+}
+
+export function groupChangeWarnings(request: Request, answer: Answer): readonly string[] {
+  const { overtaken = 0, partitions = [] } = answer
+  const name = `group ${request.group} of ${request.topic}`
+  const warnings = [...unreadTombstoneWarnings(request, answer)]
+  if (overtaken > 0) {
+    const records = overtaken === 1 ? '1 retried record' : `${overtaken} retried records`
+    warnings.push(`${name} has let later jobs pass ${records}: those may have run already`)
+  }
+  const kept = partitions.reduce((sum, partition) => sum + partition.kept, 0n)
+  if (kept > 0n) {
+    const records = kept === 1n ? '1 unfinished record' : `${kept} unfinished records`
+    warnings.push(`${name} keeps ${records} before that position: skip cancels such records, and drop parked ones`)
+  }
+  return warnings
+}
+
+/** A partition's part of the answer to a seek, without the counts that are 0. */
+export function plainSought({ partition, from, to, kept, skipped }: SoughtPartition): {
+  readonly partition: number
+  readonly from: number
+  readonly to: number
+  readonly kept?: number
+  readonly skipped?: number
+} {
+  return {
+    partition,
+    from: Number(from),
+    to: Number(to),
+    ...(kept > 0n && { kept: Number(kept) }),
+    ...(skipped > 0n && { skipped: Number(skipped) }),
+  }
 }

@@ -144,6 +144,18 @@ test.for(['before', 'after'])(
   },
 )
 
+test('a job that only its flow keeps from being dropped blocks its key', async () => {
+  const partOf = { topic: 'failed', id: 'import' }
+  await work({ deadLetters: { topic: 'failed', drop: true } })
+  await jobs.appendMany(['ann 1', 'ann 2'].map(value => ({ key: 'ann', value, partOf })))
+  await idle()
+  expect(done).toEqual([])
+  failing.clear()
+  await client.groups.retry('jobs', 'g')
+  await idle()
+  expect(done).toEqual(['ann 1', 'ann 2'])
+})
+
 describe('a seek', () => {
   test.for([
     ['with newer records', ['cy 1']],
@@ -162,6 +174,7 @@ describe('a seek', () => {
       expect(await client.groups.seek('jobs', 'g', { time: timestamp - hours * 3_600_000 })).toMatchObject([
         { to: 5, kept: 4 },
       ])
+    expect(await client.groups.seek('jobs', 'g', { offset: 5 })).toMatchObject([{ kept: 4 }])
     expect(await Promise.all([0, 1, 2, 3, 4].map(stateAt))).toEqual(['parked', 'waiting', 'done', 'ahead', 'ahead'])
     expect((await client.groups.openRecords('jobs', 'g', { state: 'waiting' })).records).toMatchObject([{ dueTime }])
     failing.clear()
@@ -169,6 +182,42 @@ describe('a seek', () => {
     await client.groups.retry('jobs', 'g')
     await idle()
     expect(done.toSorted()).toEqual(['ann 1', 'ann 2', ...newer, ...newer, 'dan 1'])
+  })
+
+  test('to a time cancels a backlog only with skip', async () => {
+    const worker = await work()
+    await append('bob 1')
+    await idle()
+    await worker.stop()
+    await append('bob 2', 'cy 1')
+    const to = { time: Date.now() + DAY_MS }
+    expect(await client.groups.seek('jobs', 'g', to)).toEqual([{ partition: 0, from: 1, to: 3, kept: 2 }])
+    expect(await stateAt(1)).toBe('ahead')
+    expect(await client.groups.seek('jobs', 'g', to, { skip: true })).toEqual([
+      { partition: 0, from: 1, to: 3, skipped: 2 },
+    ])
+    expect(await client.groups.find('jobs', 'g', { partition: 0, offset: 1 })).toMatchObject({ outcome: 'cancelled' })
+  })
+
+  test('keeps a key locked until the handler that it has interrupted ends', async () => {
+    const gate = Promise.withResolvers<void>()
+    const started: string[] = []
+    const worker = jobs.consume({ group: 'g' }).run(
+      async ({ value }) => {
+        if (started.push(value) === 1) await gate.promise
+        done.push(value)
+      },
+      { concurrency: 4 },
+    )
+    await worker.ready
+    await append('ann 1', 'ann 2')
+    await expect.poll(() => started).toEqual(['ann 1'])
+    await client.groups.seek('jobs', 'g', 'earliest')
+    await append('bob 1')
+    await expect.poll(() => done).toContain('bob 1')
+    gate.resolve()
+    await idle()
+    expect(done).toEqual(['bob 1', 'ann 1', 'ann 1', 'ann 2'])
   })
 
   test.for(['latest', { offset: 4 }] as const)('to %j skips a backlog, but no parked job', async to => {

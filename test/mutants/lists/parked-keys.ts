@@ -37,8 +37,22 @@ export const PARKED_KEYS: readonly Mutant[] = [
   mutant(
     'seek-ends-parked-jobs',
     'a seek cancels the parked records that it passes',
-    { file: `${GROUPS}/state/consumer-group-state.ts`, from: '(at.level ?? 0) >= KEEPS_PARKED_LEVEL', to: 'false' },
+    {
+      file: `${GROUPS}/state/consumer-group-state.ts`,
+      from: 'restartAt(target, keepsKeys)',
+      to: 'restartAt(target, false)',
+    },
     [CONTRACT, 'skips a backlog, but no parked job'],
+  ),
+  mutant(
+    'seek-frees-a-running-key',
+    'a seek lets a key go on while its handler still runs',
+    {
+      file: `${GROUPS}/changes/cancel-locks.ts`,
+      from: 'if (mayBlockKeys !== true) return {}',
+      to: 'if (mayBlockKeys) return {}',
+    },
+    [CONTRACT, 'keeps a key locked until the handler that it has interrupted ends'],
   ),
   mutant(
     'seek-back-skips-blocked-jobs',

@@ -34,6 +34,7 @@ interface CreateFlags extends JsonFlags, LetterFlags {
 interface SeekFlags extends JsonFlags {
   readonly to: From
   readonly partition?: number
+  readonly skip?: boolean
   readonly dryRun?: boolean
 }
 
@@ -75,7 +76,7 @@ export function groupsCommand(terminal: Terminal): Command {
         else printGroup(terminal, found)
         const missing = found.partitions.filter(({ leaderNode }) => leaderNode === 0).map(({ partition }) => partition)
         if (missing.length > 0)
-          throw new CliError(`partition ${missing.join(', ')} does not answer: this description is incomplete`)
+          throw new CliError(`no leader answers for partition ${missing.join(', ')}: this description is incomplete`)
       },
     ),
   )
@@ -199,12 +200,13 @@ function seekCommand(terminal: Terminal): Command {
         .makeOptionMandatory(),
     )
     .option('--partition <N>', 'only this partition', text => parseCount(text, '--partition', 0))
+    .option('--skip', 'cancel the unfinished records before the position, except parked ones')
     .option('--dry-run', 'only show what would happen')
     .action(async (topic: string, group: string, flags: SeekFlags) => {
-      const { to, partition, dryRun = false } = flags
+      const { to, partition, skip = false, dryRun = false } = flags
       if (typeof to === 'object' && 'offset' in to && partition === undefined)
         throw new CliError('--to OFFSET needs --partition: offsets count within a partition', EXIT.usage)
-      const options = { dryRun, ...(partition !== undefined && { partitions: [partition] }) }
+      const options = { skip, dryRun, ...(partition !== undefined && { partitions: [partition] }) }
       const sought = await withClient(flags, client => client.groups.seek(topic, group, to, options))
       if (flags.json === true) {
         terminal.print(JSON.stringify(sought))
@@ -213,9 +215,8 @@ function seekCommand(terminal: Terminal): Command {
       const columns = ['partition', 'from', 'to'].map(title => ({ title, align: 'right' as const }))
       const rows = sought.map(({ partition: number, from, to: now }) => [number, from, now].map(String))
       for (const line of tableLines(columns, rows)) terminal.print(line)
-      const kept = sought.reduce((sum, { kept: records = 0 }) => sum + records, 0)
-      if (kept > 0)
-        terminal.note(`unfinished records before that position that stay: ${kept}; drop or cancel ends them`)
+      const skipped = sought.reduce((sum, { skipped: records = 0 }) => sum + records, 0)
+      if (skipped > 0) terminal.note(`unfinished records before that position that are cancelled: ${skipped}`)
       if (dryRun) terminal.note('nothing is changed yet: run it without --dry-run')
     })
 }

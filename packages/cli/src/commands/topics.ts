@@ -63,7 +63,7 @@ export function topicsCommand(terminal: Terminal): Command {
         if (problem !== undefined) terminal.note(`not all forwarding queues are known: ${problem}`)
         const silent = topic.partitions.filter(hasUnknownOffsets).map(({ partition }) => partition)
         if (silent.length > 0)
-          throw new CliError(`partition ${silent.join(', ')} does not answer: this description is incomplete`)
+          throw new CliError(`no leader answers for partition ${silent.join(', ')}: this description is incomplete`)
       }),
   )
   topics.addCommand(

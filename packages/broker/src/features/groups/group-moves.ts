@@ -1,5 +1,5 @@
 /** Moves a consumer group to another position, releases its parked records, and takes records from its members. */
-import type { GroupService } from '@millrace/proto'
+import type { GroupService, SeekGroupRequest } from '@millrace/proto'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import { type ConsumerGroupInfo, NO_LOCK } from '@millrace/topics/consumers'
 import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
@@ -25,7 +25,7 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
     const { group } = await findGroup(context, request)
     const to = await startOffset(partition, fromWirePosition(request.to))
     const { host } = partition.groups
-    const keepsOpen = request.to?.position.case !== 'latest' && (await host.hasReached(group, to))
+    const keepsOpen = !(await skipsRecords(partition, group, request, to))
     const from = cursorOf(group, partition)
     const state = host.state(group.id)
     const unsettled = state?.unsettledBelow(to) ?? Math.max(0, to - from)
@@ -42,6 +42,20 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
     partitions: answers.flatMap(({ partitions }) => partitions ?? []),
     unreadTombstones: tombstonesIn(answers),
   }),
+}
+
+/** A time does not say which jobs lie before it, so it skips none of a workers' group. Kafka's consumers have only a position. */
+async function skipsRecords(
+  { groups: { host } }: Partition,
+  group: ConsumerGroupInfo,
+  request: SeekGroupRequest,
+  offset: number,
+): Promise<boolean> {
+  const state = host.state(group.id)
+  const position = request.to?.position.case
+  if (request.skip || position === 'latest' || state === undefined || !host.keepsParked) return true
+  if (position === 'time' && !state.kafka.hasCommitted) return false
+  return await host.hasBacklogBefore(group, state, offset)
 }
 
 /** Retries or drops parked records, and responds with their number. */

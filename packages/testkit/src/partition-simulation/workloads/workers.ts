@@ -247,7 +247,8 @@ export class Workers implements Workload {
     for (const partition of partitions) {
       const offset = toStart ? 0 : world.random.int(partition.records.length + 1)
       const seek = async ({ consumers }: SimReplica): Promise<void> => {
-        const keepsOpen = await consumers.hasReached(this.#group, offset)
+        const state = consumers.keepsParked ? consumers.state(this.#group.id) : undefined
+        const keepsOpen = state !== undefined && !(await consumers.hasBacklogBefore(this.#group, state, offset))
         await consumers.seek(this.#group, offset, { keepsOpen })
       }
       world.after(world.random.int(300), () => this.#operate(partition, seek))

@@ -5,6 +5,7 @@ import {
   decodeHeaders,
   GroupService,
   groupChangeWarnings,
+  plainSought,
   type ReadRecord,
   type StartPosition,
 } from '@millrace/proto'
@@ -171,31 +172,26 @@ export async function deleteGroupRoute({ call, topic, query, response, group }: 
 const seekSchema = v.object({
   to: v.union([v.string(), numberOf('offset')], 'must be "earliest", "latest", a time or an offset'),
   partitions: v.optional(v.array(numberOf('partition'))),
+  skip: v.optional(v.boolean('must be true or false'), false),
   dryRun: v.optional(v.boolean('must be true or false'), false),
 })
 
 export async function seekRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
   parseQuery(query, [])
-  const { to, partitions, dryRun } = await readObject(
+  const { to, partitions, skip, dryRun } = await readObject(
     route,
     seekSchema,
     '{"to":"earliest"}',
     groups.seekGroup.input.field.partitions,
   )
-  const request = { topic, group, to: positionOf('to', String(to)), partitions: partitions ?? [], dryRun }
+  const request = { topic, group, to: positionOf('to', String(to)), partitions: partitions ?? [], skip, dryRun }
   // Skip the call for an empty list, which SeekGroup would read as all partitions.
   const sought =
     partitions?.length === 0 ? { partitions: [], unreadTombstones: 0 } : await call(groups.seekGroup, request)
   sendJson(response, 200, {
     dryRun,
-    partitions: sought.partitions.map(({ partition, from, to: now, kept, skipped }) => ({
-      partition,
-      from: Number(from),
-      to: Number(now),
-      ...(kept > 0n && { kept: Number(kept) }),
-      ...(skipped > 0n && { skipped: Number(skipped) }),
-    })),
+    partitions: sought.partitions.map(plainSought),
     ...warningsJson(groupChangeWarnings(request, sought)),
   })
 }

@@ -3,6 +3,7 @@
 import {
   groupChangeWarnings,
   orderName,
+  plainSought,
   type StartPosition,
   type ConsumerGroup as WireGroup,
   type GroupPartition as WirePartition,
@@ -151,6 +152,8 @@ export interface GroupDescription extends ConsumerGroup {
 export interface SeekOptions extends CallOptions {
   /** Partitions to seek in. Default: all. An empty list selects none. */
   readonly partitions?: readonly number[] | undefined
+  /** Cancels the unfinished records before the position, except parked ones. */
+  readonly skip?: boolean | undefined
   /** Returns the result of the seek without performing it. */
   readonly dryRun?: boolean | undefined
 }
@@ -165,6 +168,8 @@ export interface SoughtPartition {
   readonly to: number
   /** Number of records before `to` that stay unfinished, such as parked ones. Absent if there are none. */
   readonly kept?: number
+  /** Number of unfinished records before `to` that the seek cancels. Absent if there are none. */
+  readonly skipped?: number
 }
 
 /** Selects records by partition and offset. */
@@ -421,8 +426,8 @@ export class GroupAdmin {
 
   /**
    * Moves the consumer group's position forwards or backwards, and revokes the records that members hold. A seek ends no
-   * parked record, and skips others only at `'latest'` or in a backlog. Warns if the group skips the tombstone of an erased
-   * key.
+   * parked record, and skips others only with `skip`, at `'latest'`, or at an offset behind a backlog. Warns if the group
+   * skips the tombstone of an erased key.
    *
    * @param to `'earliest'`, `'latest'`, `{ time }`, an `{ offset }` for every selected partition, or a record (for its
    * partition only)
@@ -434,17 +439,15 @@ export class GroupAdmin {
     to: GroupStart | { readonly offset: number } | RecordName,
     options: SeekOptions = {},
   ): Promise<SoughtPartition[]> {
-    checkOptions('groups.seek()', options, ['partitions', 'dryRun', 'signal'])
+    checkOptions('groups.seek()', options, ['partitions', 'skip', 'dryRun', 'signal'])
     if (options.partitions?.length === 0) return []
     const named = typeof to === 'object' && 'partition' in to && to.partition !== undefined ? [to.partition] : []
-    const { partitions = named, dryRun = false, signal } = options
+    const { partitions = named, skip = false, dryRun = false, signal } = options
     for (const partition of partitions) checkNumber('partition', partition)
-    const request = { topic, group, to: seekPosition(to), partitions: [...partitions], dryRun }
+    const request = { topic, group, to: seekPosition(to), partitions: [...partitions], skip, dryRun }
     const answer = await this.#directory.change(({ groups }, call) => groups.seekGroup(request, call), signal)
     warnOfChange(request, answer)
-    return answer.partitions.map(({ partition, from, to: now, kept }) => {
-      return { partition, from: Number(from), to: Number(now), ...(kept > 0n && { kept: Number(kept) }) }
-    })
+    return answer.partitions.map(plainSought)
   }
 
   /**

@@ -175,7 +175,7 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   }
 
   /**
-   * Parks the record until `groups.retry` or `groups.drop` is called for it. Later records of its key proceed.
+   * Parks the record until `groups.retry` or `groups.drop` is called for it. Later records of its key wait.
    * @throws RECORD_TAKEN_BACK when awaited, if the record was revoked or the handler timed out
    */
   park(reason: string): Confirmation {

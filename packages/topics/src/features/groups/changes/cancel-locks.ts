@@ -1,6 +1,6 @@
 /**
- * Decides when the key of a cancelled record is unlocked, on the partition's leader: once its member has reported that
- * no handler runs for it, once that member is lost, or after {@link CANCEL_LOCK_MS}. No I/O and no clock.
+ * Decides when the key of a record that a cancel or a seek has taken is unlocked, on the partition's leader: once its
+ * member has reported that no handler runs for it, once that member is lost, or after {@link CANCEL_LOCK_MS}. No I/O and no clock.
  */
 
 import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
@@ -52,6 +52,15 @@ export class CancelLocks {
       records
         .offsets()
         .filter(offset => sent.has(offset) && (keyConcurrency > 0 || records.lockOf(offset) !== NO_LOCK)),
+    )
+    return offsets.length === 0 ? {} : { keepsLocked: offsets.sort((a, b) => a - b) }
+  }
+
+  /** Selects the records of an ordered group that a seek takes from their members. */
+  toKeepAtSeek({ mayBlockKeys }: PartitionSettings): Pick<GroupChange, 'keepsLocked'> {
+    if (mayBlockKeys !== true) return {}
+    const offsets = [...this.#state.handOuts.values()].flatMap(({ records }) =>
+      records.offsets().filter(offset => records.lockOf(offset) !== NO_LOCK),
     )
     return offsets.length === 0 ? {} : { keepsLocked: offsets.sort((a, b) => a - b) }
   }

@@ -368,7 +368,11 @@ export class GroupLeader {
   #nextExclusive(): GroupChange {
     const exclusive = this.exclusive.take(this.state)
     this.#inFlight.add({ exclusive })
-    const locks = this.#cancelLocks.toKeep(exclusive.cancels, this.#settings())
+    const settings = this.#settings()
+    const isSeek = exclusive.change.seek !== undefined
+    const locks = isSeek
+      ? this.#cancelLocks.toKeepAtSeek(settings)
+      : this.#cancelLocks.toKeep(exclusive.cancels, settings)
     return { group: this.#group, epoch: this.state.epoch, ...exclusive.change, ...locks }
   }
 

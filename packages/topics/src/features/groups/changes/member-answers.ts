@@ -40,15 +40,16 @@ export class MemberAnswers {
   }
 
   /** Answers for the ends of an applied change. */
-  applied(ended: readonly EndedRecords[], { lost, takeBacks = [] }: Proposed): void {
+  applied(ended: readonly EndedRecords[], { lost, takeBacks = [], exclusive }: Proposed): void {
     const { members, results } = this.#parts
+    const isSeek = exclusive?.change.seek !== undefined
     for (const { fence, member, offsets, outcome } of ended) {
       // Report the records as revoked if the leader returned them on the member's behalf: the member may have
       // acknowledged them meanwhile.
       const wasTaken =
         outcome === 'returned' && (lost?.has(member) === true || this.#wasTakenBack(takeBacks, member, offsets))
       if (outcome === 'done') members.countDone(member, offsets.length)
-      else if (wasTaken || lost?.has(member) === true) this.#noteRevoked(fence)
+      else if (wasTaken || isSeek || lost?.has(member) === true) this.#noteRevoked(fence)
       const message = { type: 'ended', fence, offsets, as: wasTaken ? 'taken' : ENDED_AS[outcome] } as const
       for (const exact of results.withRefusals(message)) this.send(member, exact)
     }

@@ -54,7 +54,9 @@ export class Recalls {
       if (waiting.length > 0) this.#members.notify(member, { type: 'recalled', fence, offsets: waiting })
     }
     const ascending = offsets.toSorted((a, b) => a - b)
-    for (const [fence, own] of Map.groupBy(ascending, offset => lockedByCancel.get(offset)!.fence)) {
+    const byFence = Map.groupBy(ascending, offset => lockedByCancel.get(offset)!.fence)
+    // Newest first, or a member would go on with a key's later record before it learns that a seek has taken that too.
+    for (const [fence, own] of [...byFence].sort(([a], [b]) => b - a)) {
       const { member } = lockedByCancel.get(own[0]!)!
       this.#members.notify(member, { type: 'recalled', fence, offsets: own })
       this.#members.notify(member, { type: 'ended', fence, offsets: own, as: 'taken', awaitsReturn: true })

@@ -21,10 +21,13 @@ export function endOf(
   return { fence, outcome: 'retry', waitMs: Math.round(delayMs ?? backoffMs(settings, attempts, random())), error: why }
 }
 
-/** How the group parks a record. One that its dead letter will drop does not block its key meanwhile. */
-export function parking(settings: PartitionSettings): Pick<RecordEnd, 'outcome' | 'blocksKey'> {
-  const { order, passParked, deadLetters, mayBlockKeys } = settings
-  const letsPass = order === 'none' || passParked === true || deadLetters?.drop === true
+/** How the group parks a record. One that its dead letter will drop blocks its key until then: a flow may keep it for long. */
+export function parking({
+  order,
+  passParked,
+  mayBlockKeys,
+}: PartitionSettings): Pick<RecordEnd, 'outcome' | 'blocksKey'> {
+  const letsPass = order === 'none' || passParked === true
   return mayBlockKeys === true && !letsPass ? { outcome: 'parked', blocksKey: true } : { outcome: 'parked' }
 }
 

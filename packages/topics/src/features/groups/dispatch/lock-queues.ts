@@ -22,6 +22,7 @@ export class LockQueues {
   readonly #holders: Holders
   readonly #rules: RuleParts
   readonly #candidate = reusedCandidate()
+  readonly #refusedOwn: [lock: number, queue: Lock][] = []
 
   constructor(ready: Fifo<Ready>, held: Pick<Holdings, 'isOpen'>, holders: Holders, rules: RuleParts) {
     this.#ready = ready
@@ -116,11 +117,10 @@ export class LockQueues {
     return next
   }
 
-  /** The next record of the keys that the taker holds already. */
+  /** The next record of the keys that the taker holds already. {@link endRound} must follow. */
   nextOfOwn(taker: Taker): { readonly offset: number; readonly lock: number } | undefined {
     const locks = this.#holders.locksOf(taker.member)
     if (locks === undefined) return undefined
-    let later: (readonly [lock: number, queue: Lock])[] | undefined
     let found: { readonly offset: number; readonly lock: number } | undefined
     for (let { first } = locks; found === undefined && first !== undefined; { first } = locks) {
       const { at, item: lock } = first
@@ -131,12 +131,14 @@ export class LockQueues {
       if (refusal === undefined) found = { offset: offset!, lock }
       else if (refusal === 'overtaken') locks.raise(first, offset!)
       else dequeue(queue)
-      if (refusal !== 'notNow') continue
-      later ??= []
-      later.push([lock, queue])
+      if (refusal === 'notNow') this.#refusedOwn.push([lock, queue])
     }
-    if (later !== undefined) for (const [lock, queue] of later) this.#holders.offer(lock, queue)
     return found
+  }
+
+  /** Offers members the own keys again that were refused in this round, so that a round examines each only once. */
+  endRound(): void {
+    for (let own = this.#refusedOwn.pop(); own !== undefined; own = this.#refusedOwn.pop()) this.#holders.offer(...own)
   }
 
   /** Removes the record that {@link nextOf} or {@link nextOfOwn} has returned from its queue. */

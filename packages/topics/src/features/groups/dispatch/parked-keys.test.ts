@@ -56,15 +56,13 @@ test('with the order partition, a parked record holds all keys', () => {
   expect([held(group), group.take()]).toEqual([[], []])
 })
 
-test.for<Partial<PartitionSettings>>([
-  { passParked: true },
-  { deadLetters: { topic: 'failed', drop: true } },
-  { order: 'none' },
-  { mayBlockKeys: false },
-])('the key goes on with %j', settings => {
-  const group = withParked([ANN, ANN], settings)
-  expect([held(group), group.state.blocking.size]).toEqual([[1], 0])
-})
+test.for<Partial<PartitionSettings>>([{ passParked: true }, { order: 'none' }, { mayBlockKeys: false }])(
+  'the key goes on with %j',
+  settings => {
+    const group = withParked([ANN, ANN], settings)
+    expect([held(group), group.state.blocking.size]).toEqual([[1], 0])
+  },
+)
 
 test('a key that is both parked and paused needs a retry and a resume, in either order', () => {
   const steps = [

@@ -1,6 +1,6 @@
 /**
- * Decides whether a seek skips records. A seek that was meant to repeat some must not end the jobs before them, which
- * wait for a retry, an operator or their key. The answer stays the same when the seek is repeated.
+ * Decides whether a seek to an offset skips records. A seek that was meant to repeat some must not end the jobs before
+ * them, which wait for a retry, an operator or their key.
  */
 import { MillraceError } from '@millrace/record'
 import type { ConsumerOrder } from '../../../catalogue/group-settings.ts'

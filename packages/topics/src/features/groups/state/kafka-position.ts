@@ -47,6 +47,10 @@ export class KafkaPosition {
     return commit.offset >= 0 && commit.offset < this.#ledger.firstOpen
   }
 
+  get hasCommitted(): boolean {
+    return this.#commit !== undefined
+  }
+
   /** Whether a later group generation has committed. */
   isFenced(commit: GroupCommit): boolean {
     return this.#commit !== undefined && isOlder(commit, this.#commit)
