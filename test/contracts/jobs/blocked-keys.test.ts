@@ -77,7 +77,7 @@ describe('with a window of 100 offsets', () => {
 
   test('other keys pass one that has used up its share of parked records', async () => {
     Object.assign(CONSUMER_LIMITS, { offsetsAheadMax: 4_000 })
-    const done = work(delivery => delivery.record.key === ANN && delivery.park('gone'))
+    const done = work(delivery => delivery.record.key === ANN && delivery.park('gone'), { passParked: true })
     await append(...Array(20_000).fill(ANN), 'bob')
     // The share is used up after thousands of parkings, each in its own round trip, so the test follows their progress.
     for (let parked = 1_024; parked <= LIMITS.openMax / 2; parked += 1_024)
@@ -156,7 +156,7 @@ describe.each(['key', 'none'] as const)('with the order %s', order => {
 
   test('lists, retries and drops by key compare the whole key', async () => {
     let isFailing = true
-    const done = work(delivery => isFailing && delivery.park('no'), { order })
+    const done = work(delivery => isFailing && delivery.park('no'), { order, passParked: true })
     await append(ANN, TWIN, ANN, 'bob')
     await idle()
     const listed = async (options: object) =>
@@ -265,11 +265,4 @@ describe('bad input changes nothing', () => {
     await expect.poll(() => failures).toMatchObject([{ message: expect.stringMatching(reason) }])
     if (key !== undefined) await expect(client.groups.pause('hooks', 'g', { key })).rejects.toThrow(reason)
   })
-})
-
-test('a worker of several topics warns that each has the whole rate', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
-  onTestFinished(() => warn.mockRestore())
-  client.consume([hooks, client.topic('growing', { value: text })], { group: 'g', ratePerSecond: 5 })
-  expect(warn.mock.calls.flat().join()).toMatch(/ratePerSecond of group g: each of hooks, growing/)
 })

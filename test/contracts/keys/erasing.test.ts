@@ -65,7 +65,7 @@ async function recordsOf(name: string) {
 /** Parks all records of a topic with one partition. */
 async function parkAll(name: string, group: string, order: 'key' | 'none') {
   const topic = client.topic(name, { value: text })
-  const worker = topic.consume({ group, order }).run((_, delivery) => delivery.park('no such user'))
+  const worker = topic.consume({ group, order, passParked: true }).run((_, delivery) => delivery.park('no such user'))
   const described = async () => (await client.groups.describe(name, group)).partitions[0]!
   await worker.ready
   await expect.poll(async () => (await described()).parked).toBe((await described()).highWatermark)

@@ -18,13 +18,21 @@ afterAll(async () => {
   await broker.close()
 })
 
-/** A topic whose group `sync` has parked a job at offset 0, and the erasing tombstone at offset 1. */
-async function withParkedTombstone(): Promise<string> {
+/** A topic whose group `sync` has not begun a job at offset 0, and the erasing tombstone at offset 1. */
+async function withUnreadTombstone(): Promise<string> {
   const name = `people-${topics++}`
   await client.topics.create(name, { partitions: 1, keys: true })
+  await client.groups.ensure(name, 'sync')
   const topic = client.topic(name, { value: text })
   await topic.append({ key: 'bob', value: 'address' })
   await topic.erase('ann')
+  return name
+}
+
+/** The same topic after the group has parked both. */
+async function withParkedTombstone(): Promise<string> {
+  const name = await withUnreadTombstone()
+  const topic = client.topic(name, { value: text })
   const worker = topic.consume({ group: 'sync' }).run((_, delivery) => delivery.park('down'))
   await worker.ready
   await expect.poll(async () => (await client.groups.describe(name, 'sync')).partitions[0]!.parked).toBe(2)
@@ -48,7 +56,6 @@ const SKIPPED = [expect.stringMatching(/^group sync of people-\d+ has skipped 1 
 const tombstone = { partition: 0, offset: 1 }
 
 test.for<[string, object, (name: string) => Promise<unknown>]>([
-  ['seek', { to: 'latest' }, name => client.groups.seek(name, 'sync', 'latest')],
   ['drop', {}, name => client.groups.drop(name, 'sync')],
   ['drop', { reason: 'down' }, name => client.groups.drop(name, 'sync', { reason: 'down' })],
   ['cancel', tombstone, name => client.groups.cancel(name, 'sync', tombstone)],
@@ -61,27 +68,39 @@ test.for<[string, object, (name: string) => Promise<unknown>]>([
   expect(await warningsOver('POST', `${byHttp}/groups/sync/${route}`, body)).toBeUndefined()
 })
 
-test('a dry run warns too, and calls that leave the tombstone to the group do not', async () => {
+test('a seek warns of an unread tombstone that it skips, also in a dry run', async () => {
+  const [bySdk, byHttp] = [await withUnreadTombstone(), await withUnreadTombstone()]
+  const { groups } = client
+  expect(await warningsOf(() => groups.seek(bySdk, 'sync', 'latest', { dryRun: true }))).toEqual([
+    expect.stringContaining('would skip 1 unread tombstone'),
+  ])
+  expect(await warningsOf(() => groups.seek(bySdk, 'sync', 'latest'))).toEqual(SKIPPED)
+  expect(await warningsOver('POST', `${byHttp}/groups/sync/seek`, { to: 'latest' })).toEqual(SKIPPED)
+  expect(await client.topic(bySdk, { value: text }).erasure('ann')).toMatchObject({ groupsBehind: [] })
+  expect(await warningsOf(() => groups.seek(bySdk, 'sync', 'latest'))).toEqual([])
+})
+
+test('calls that leave the tombstone to the group do not warn of it', async () => {
   const name = await withParkedTombstone()
   const { groups } = client
-  expect(await warningsOf(() => groups.seek(name, 'sync', 'latest', { dryRun: true }))).toEqual([
-    expect.stringContaining('would skip 1 unread tombstone'),
+  expect(await warningsOf(() => groups.seek(name, 'sync', 'latest'))).toEqual([
+    expect.stringContaining('keeps 2 unfinished records'),
   ])
   expect(await warningsOf(() => groups.drop(name, 'sync', { partition: 0, offsets: [0] }))).toEqual([])
   expect(await warningsOf(() => groups.retry(name, 'sync'))).toEqual([])
   expect(await warningsOf(() => groups.seek(name, 'sync', tombstone))).toEqual([])
 })
 
-test.for([['drop'], ['seek', '--to', 'latest']])(
-  'groups %s prints the warning, and succeeds',
-  async ([how, ...flags]) => {
-    const args = ['groups', how!, await withParkedTombstone(), 'sync', ...flags, '--url', broker.url]
-    expect(await runMillrace(args)).toMatchObject({
-      exitCode: 0,
-      stderr: expect.stringMatching(/^warning: group sync of people-\d+ has skipped 1 unread tombstone/m),
-    })
-  },
-)
+test.for([
+  ['drop', withParkedTombstone, []],
+  ['seek', withUnreadTombstone, ['--to', 'latest']],
+] as const)('groups %s prints the warning, and succeeds', async ([how, prepare, flags]) => {
+  const args = ['groups', how, await prepare(), 'sync', ...flags, '--url', broker.url]
+  expect(await runMillrace(args)).toMatchObject({
+    exitCode: 0,
+    stderr: expect.stringMatching(/^warning: group sync of people-\d+ has skipped 1 unread tombstone/m),
+  })
+})
 
 test('groups drop --reason prints one total for all partitions', async () => {
   await client.topics.create('spread', { partitions: 2, keys: true })

@@ -67,7 +67,7 @@ describe('consume --append', () => {
   /** Each job is a script for the shell, with the key `job`. One failure parks it. */
   async function work(scripts: readonly string[], ...options: readonly string[]) {
     const [jobs, results] = [await createTopic(), await createTopic()]
-    await run('groups', 'create', jobs, 'g', '--attempts', '1')
+    await run('groups', 'create', jobs, 'g', '--attempts', '1', '--pass-parked')
     await client.topic(jobs, { value: text }).appendMany(scripts.map(value => ({ key: 'job', value })))
     const count = String(scripts.length)
     const ran = await run('consume', jobs, '--group', 'g', '-n', count, '--append', results, ...options, '--', 'sh')

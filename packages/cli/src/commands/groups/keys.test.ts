@@ -68,6 +68,7 @@ test('resumes a key without records by its id', async () => {
 })
 
 test('lists, drops and retries the records of one key', async () => {
+  await client.groups.alter('hooks', 'send', { passParked: true })
   for (const key of ['ann', 'bob']) await append(key, 'park', 'fail', key)
   expect((await groups('records', '--key', 'ann')).match(/key "\w+"/g)).toEqual(['key "ann"', 'key "ann"'])
   expect(await groups('records', '--key', 'ann', '--state', 'parked')).toMatch(/\n +1 +\d+s +HTTP 410\n/)
