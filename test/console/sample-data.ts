@@ -39,7 +39,7 @@ export async function appendOrders(client: Client, count: number): Promise<void>
 /** A worker that fails as a real one does. Ends when it has handled everything. */
 export async function packOrders(client: Client): Promise<void> {
   const orders = client.topic('orders', { value: text })
-  await client.groups.ensure('orders', 'packing', { attemptsMax: 1 })
+  await client.groups.ensure('orders', 'packing', { attemptsMax: 1, passParked: true })
   await using worker = orders.consume({ group: 'packing', name: 'pack-7c9f-x2k4d' }).run(
     ({ value, offset }) => {
       if (value.length > 100_000) throw new Error('the value is too long')

@@ -3,7 +3,7 @@ import type { ClusterEvent } from '../base/parts.ts'
 import { until } from '../base/stage.ts'
 import { killAndRestart } from './restarts.ts'
 
-/** The groups are paused and resumed. Then their workers park some jobs, which are retried behind later jobs of their keys. */
+/** The groups are paused and resumed. Then their workers park some jobs, whose keys wait until the retry. */
 export const pauseAndRetry: ClusterEvent = async (stage, programs) => {
   const { groups } = stage.client
   const each = (call: (topic: string, group: string) => Promise<unknown>) =>
