@@ -53,7 +53,7 @@ export const PAGES: readonly Page[] = [
     entry: 'millrace',
     guide: 'concepts/flows.md',
     sources: /\/(schedules|results)\/|flow/,
-    first: ['ScheduleInput', 'ScheduleFields', 'TopicSchedules', 'AckOptions', 'FlowInput', 'Flows'],
+    first: ['ScheduleInput', 'TopicSchedules', 'AckOptions', 'FlowInput', 'Flows'],
   },
   {
     name: 'streams',

@@ -72,7 +72,7 @@ export type {
 } from './features/results/flow.ts'
 export type { CancelFlowOptions, EndedFlow, Flows, ListFlowsOptions } from './features/results/flows.ts'
 export type { AckOptions, OutgoingInput, OutgoingRecord } from './features/results/outgoing-record.ts'
-export type { Scheduled, ScheduleFields, ScheduleInput } from './features/schedules/schedule-input.ts'
+export type { Scheduled, ScheduleInput } from './features/schedules/schedule-input.ts'
 export type {
   CancelAllInput,
   CancelInput,

@@ -236,9 +236,7 @@ test.each([
 
 test('a recurring record without an id is refused, so that no start adds a schedule', async () => {
   const refusal = { code: 'INVALID_ARGUMENT', message: expect.stringContaining('needs a fixed id') }
-  // @ts-expect-error: the id is missing
   await expect(jobs.schedule({ key: 'ann', value: 'x', cron: '0 9 * * *' })).rejects.toMatchObject(refusal)
-  // @ts-expect-error: the id is undefined
   await expect(jobs.schedule({ id: undefined, value: 'x', everyMs: HOUR_MS, times: 2 })).rejects.toMatchObject(refusal)
   for (const query of ['cron=@daily', 'everyMs=1h&key=ann', 'everyMs=1h&times=2'])
     expect(JSON.stringify(await http('POST', `records?${query}`, 'x')), query).toContain('needs a fixed id')

@@ -1,6 +1,6 @@
 /** `millrace append`: records from a file or stdin, one per line, into a topic. */
 import type { AfterCondition } from '@millrace/broker/text'
-import type { FlowName, OnParked, ScheduleInput } from '@millrace/client'
+import type { FlowName, OnParked } from '@millrace/client'
 import { RECURRING_NEEDS_ID } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
@@ -133,8 +133,7 @@ async function append(
   const first = { timeMs: Number.POSITIVE_INFINITY }
   const store = (batch: readonly InputRecord[]): Promise<BatchResult> => {
     if (when === undefined) return appendBatch(batch, () => topic.appendMany(batch))
-    // The cast is safe: a recurring record has the id of `--id`.
-    return scheduleBatch(batch, record => topic.schedule({ ...record, ...when } as ScheduleInput<Uint8Array>), first)
+    return scheduleBatch(batch, record => topic.schedule({ ...record, ...when }), first)
   }
   let last: InputRecord | undefined
   const parse: ParseRecord = (value, number) => {

@@ -1,6 +1,6 @@
 /** Options of `millrace append` that schedule records. */
 import { parseTime } from '@millrace/broker/text'
-import type { ScheduleFields } from '@millrace/client'
+import type { ScheduleInput } from '@millrace/client'
 import { isInRange, rangeText } from '@millrace/record'
 import { type Command, Option } from 'commander'
 import { CliError } from '../terminal/cli-error.ts'
@@ -20,7 +20,7 @@ export interface ScheduleFlags {
 }
 
 export type When = Pick<
-  ScheduleFields<unknown>,
+  ScheduleInput<unknown>,
   'delayMs' | 'at' | 'cron' | 'timeZone' | 'everyMs' | 'until' | 'times' | 'overlap' | 'atLatest'
 >
 

@@ -5,22 +5,7 @@ import type { RecordSchedule } from '../../producer/route.ts'
 import { rulesOf, type ScheduleRules } from './schedule-rules.ts'
 
 /** A record to schedule. Set exactly one of `delayMs`, `at`, `cron` and `everyMs`. The last two need an `id`. */
-export type ScheduleInput<T, K = string> = ScheduleFields<T, K> &
-  (
-    | {
-        /** With an id, the record may recur. */
-        readonly id: string
-      }
-    | {
-        /** Not without an id. */
-        readonly cron?: undefined
-        /** Not without an id. */
-        readonly everyMs?: undefined
-      }
-  )
-
-/** The fields of a {@link ScheduleInput}. */
-export interface ScheduleFields<T, K = string>
+export interface ScheduleInput<T, K = string>
   extends Pick<AppendInput<T, K>, 'key' | 'value' | 'headers' | 'contentType' | 'signal'>,
     ScheduleRules {
   /**
