@@ -247,7 +247,7 @@ describe.runIf(hasChromium).each(MODES)('the console (needs Chromium), %s', (_na
     })
     await button('Move…').click()
     await page.getByLabel('Continue').selectOption('latest')
-    await page.getByText('29 records are left out.').waitFor()
+    await page.getByText('30 records are left out.').waitFor()
     await page.getByLabel('Continue').selectOption('earliest')
     await page.getByText(/records are handled again/).waitFor()
     await inDialog('Move').click()
