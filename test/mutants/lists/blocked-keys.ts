@@ -123,8 +123,8 @@ export const BLOCKED_KEYS: readonly Mutant[] = [
     'a seek resumes all keys',
     {
       file: `${GROUPS}/state/consumer-group-state.ts`,
-      from: 'this.#lockedByCancel.clear()',
-      to: 'this.#lockedByCancel.clear(); for (const { digest } of this.#paused.all()) this.#paused.resume(digest)',
+      from: 'this.#epoch++',
+      to: 'this.#epoch++; for (const { digest } of this.#paused.all()) this.#paused.resume(digest)',
     },
     [PAUSE_TESTS, 'a seek keeps a pause'],
   ),
