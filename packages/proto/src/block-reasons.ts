@@ -17,3 +17,12 @@ export const BLOCK_REASONS: Readonly<Record<BlockReasonName, BlockReason>> = {
 export function blockReasonName(reason: BlockReason): BlockReasonName {
   return (Object.keys(BLOCK_REASONS) as BlockReasonName[]).find(name => BLOCK_REASONS[name] === reason) ?? 'handler'
 }
+
+/** The reason as programs get it. A parked record is one that waits for an operator's retry. */
+export function plainBlockReason(reason: BlockReason): {
+  readonly reason: Exclude<BlockReasonName, 'parked'>
+  readonly parked?: true
+} {
+  const name = blockReasonName(reason)
+  return name === 'parked' ? { reason: 'retry', parked: true } : { reason: name }
+}

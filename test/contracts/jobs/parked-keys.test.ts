@@ -60,7 +60,9 @@ test('a key waits behind its parked job, which every view shows, until a retry',
   await idle()
   expect(done).toEqual(['bob 1'])
   expect((await client.groups.describe('jobs', 'g')).partitions[0]).toMatchObject({ parked: 1, parkedKeys: 1 })
-  expect(await http('GET', 'keys')).toMatchObject({ keys: [{ key: 'ann', reason: 'parked', records: 2, offset: 0 }] })
+  expect(await http('GET', 'keys')).toMatchObject({
+    keys: [{ key: 'ann', reason: 'retry', parked: true, records: 2, offset: 0 }],
+  })
   expect(await client.groups.find('jobs', 'g', second!)).toMatchObject({ state: 'ahead', behindParked: 0 })
   await expect(client.groups.wait('jobs', 'g', second!, { timeoutMs: 1_000 })).rejects.toThrow(/behind the parked job/)
   failing.clear()

@@ -1,6 +1,6 @@
 /** The keys of a consumer group whose records wait, as `millrace groups keys` shows them. */
 import { isUtf8 } from 'node:buffer'
-import { type BlockedKey, type BlockReasonName, blockReasonName } from '@millrace/proto'
+import { type BlockedKey, type BlockReasonName, blockReasonName, plainBlockReason } from '@millrace/proto'
 import { plainFields } from '@millrace/record'
 import { printable } from '../terminal/printable.ts'
 import { formatAge, formatCount } from '../terminal/quantities.ts'
@@ -27,7 +27,7 @@ export function blockedKeyJson({ key, reason, ...others }: BlockedKey): object {
   const bytes = key && Buffer.from(key)
   const text =
     bytes && (isUtf8(bytes) ? { key: bytes.toString() } : { key: bytes.toString('base64'), keyEncoding: 'base64' })
-  return { ...text, reason: blockReasonName(reason), ...plainFields(others) }
+  return { ...text, ...plainBlockReason(reason), ...plainFields(others) }
 }
 
 export function printBlockedKeys(

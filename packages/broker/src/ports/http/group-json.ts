@@ -1,7 +1,6 @@
 /** Consumer groups as the HTTP routes show them. */
 import {
   type BlockedKey,
-  blockReasonName,
   type ConsumerGroup,
   type FindRecordResponse,
   type GroupMember,
@@ -12,6 +11,7 @@ import {
   OpenRecordState,
   orderName,
   outcomeName,
+  plainBlockReason,
   RecordPlace,
 } from '@millrace/proto'
 import { fieldsIn, GROUP_FIELDS, plainFields } from '@millrace/record'
@@ -44,7 +44,7 @@ export function partitionJson(partition: GroupPartition): object {
 }
 
 export function blockedKeyJson({ key, reason, ...others }: BlockedKey): object {
-  return { ...keyJson(key), reason: blockReasonName(reason), ...plainFields(others) }
+  return { ...keyJson(key), ...plainBlockReason(reason), ...plainFields(others) }
 }
 
 const PLACES = {

@@ -1,15 +1,17 @@
 /** Keys of a consumer group whose records are not handed out. */
-import { blockReasonName, type BlockedKey as WireKey } from '@millrace/proto'
+import { plainBlockReason, type BlockedKey as WireKey } from '@millrace/proto'
 import type { CallOptions } from '../../../cluster/topic-admin.ts'
 import { type ListedKey, numberOf, withKey } from './open-records.ts'
 
 /** A key whose records wait. The key is read from the first of them, so a paused key without records has none. */
 export interface BlockedKey extends ListedKey {
   /**
-   * The records wait for a resume, an operator's retry or drop of a parked record, the retry of an earlier record, the
-   * key's rate, fewer failures of the key, its older records in another partition, or a handler.
+   * The records wait for a resume, the retry of an earlier record, the key's rate, fewer failures of the key, its older
+   * records in another partition, or a handler.
    */
-  readonly reason: 'paused' | 'parked' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
+  readonly reason: 'paused' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
+  /** Set if the earlier record is parked, so that only `groups.retry` or `groups.drop` frees the key. */
+  readonly parked?: true
   /** Number of records that wait, as far as the leaders have read the log for the group's workers. Cancelled ones may count. */
   readonly records: number
   /** When the first of these records was appended, in milliseconds since 1970. */
@@ -28,5 +30,5 @@ export interface PauseOptions extends CallOptions {
 
 export function blockedKey({ key, reason, records, oldestTime, pausedTime, id }: WireKey): BlockedKey {
   const times = { oldestTime: numberOf(oldestTime), pausedTime: numberOf(pausedTime) }
-  return withKey({ reason: blockReasonName(reason), records: Number(records), ...times, id }, key)
+  return withKey({ ...plainBlockReason(reason), records: Number(records), ...times, id }, key)
 }
