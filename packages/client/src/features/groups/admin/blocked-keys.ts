@@ -11,7 +11,7 @@ export interface BlockedKey extends ListedKey {
    */
   readonly reason: 'paused' | 'retry' | 'rate' | 'failures' | 'otherPartition' | 'handler'
   /** Set if the earlier record is parked, so that only `groups.retry` or `groups.drop` frees the key. */
-  readonly parked?: true
+  readonly parked?: true | undefined
   /** Number of records that wait, as far as the leaders have read the log for the group's workers. Cancelled ones may count. */
   readonly records: number
   /** When the first of these records was appended, in milliseconds since 1970. */
