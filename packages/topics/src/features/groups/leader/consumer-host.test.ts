@@ -797,6 +797,8 @@ test('after a seek nothing is remembered, and other partitions are told', async 
   host.join(GROUP, one, 0, [])
   await settle(100)
   expect(one.take()).toEqual([0])
+  host.settle(GROUP.id, 1, [{ fence: fenceOf(), offsets: [0], outcome: 'done' }])
+  await settle(100)
   answer = { ...NOTHING, first: [hash(moved)] }
   questions.length = 0
   await Promise.all([host.seek(GROUP, 0), settle()])
