@@ -1,4 +1,4 @@
-/** What the SDK, HTTP and the command say about a change of a consumer group that has succeeded. */
+/** Warnings for a successful change of a consumer group, shared by the SDK, HTTP and the command. */
 import { unreadTombstoneWarnings } from './erasure-status.ts'
 import type { SoughtPartition } from './gen/millrace/v1alpha1/groups_pb.ts'
 

@@ -1,4 +1,4 @@
-/** What becomes of jobs, dead letters and last records around the end of their flow. */
+/** Jobs, dead letters and last records around the end of their flow. */
 import { connect, text } from '@millrace/client'
 import { MillraceError } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'

@@ -1,5 +1,5 @@
 // @module-tag slow
-/** What the command makes of a limit of seven days from below feature level 23, where it was the default. */
+/** The command's handling of a seven-day limit from below feature level 23, where it was the default. */
 import { PassThrough } from 'node:stream'
 import { startBroker } from '@millrace/broker'
 import { connect } from '@millrace/client'

@@ -26,7 +26,7 @@ export function assertKeyCalls({ topics }: BrokerContext): void {
   topics.level.assert(KEYS)
 }
 
-/** What a list shows of a record. */
+/** The fields of a record that lists show. */
 export interface ListedKey {
   readonly key: Uint8Array | undefined
   readonly timeMs: number | undefined

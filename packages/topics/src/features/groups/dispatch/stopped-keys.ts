@@ -43,7 +43,7 @@ export interface Unread {
   readonly offsets: readonly number[]
 }
 
-/** What the leader has read of a record with a key. */
+/** The key of a record, as the leader has read it from the log. */
 export interface ReadKey {
   readonly offset: number
   readonly digest: string

@@ -3,7 +3,7 @@ import type { JobResults } from '../changes/job-results.ts'
 
 type Results = JobResults['results']
 
-/** What the consumer groups of a partition need to know about the flows of its records. */
+/** The flow membership of a partition's records, for its consumer groups. */
 export interface JobFlows {
   /** Whether the record is a job of a flow that has not ended. */
   isAwaited(offset: number): boolean

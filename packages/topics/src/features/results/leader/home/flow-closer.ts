@@ -249,7 +249,7 @@ export class FlowCloser {
     return this.#restarting.has(id) && tables.flows.delaysRestart(id, replica.level.current)
   }
 
-  /** What a partition keeps of a flow whose jobs are not cancelled. */
+  /** The state that a partition keeps for a closed flow whose jobs are not cancelled. */
   #keptOf(id: string, flow: FlowRow, source: JobSource): Partial<Omit<ClosedFlow, '$typeName'>> {
     const { tables, options } = this.#term
     const catalogue = options.machine.state
