@@ -156,17 +156,21 @@ test('a wrong target is refused, and changes nothing', async () => {
   expect(await client.groups.list('jobs')).toMatchObject([{ attemptsMax: 10, ...KEEP }])
 })
 
-test('letters wait for a deleted topic, say why, and delay no job', async () => {
+test('letters wait for a deleted topic, say why, and delay no other key', async () => {
   await work(DROP).ready
   await client.topics.delete('failed')
   await jobs.appendMany(['pay', 'ok'].map(value => ({ key: 'ann', value })))
-  await client.groups.wait('jobs', 'g', { latestOf: 'ann' })
+  await jobs.append({ key: 'bob', value: 'ok' })
+  await client.groups.wait('jobs', 'g', { latestOf: 'bob' })
   const lettersReason = expect.stringContaining('topic failed does not exist')
   await expect.poll(partition).toMatchObject({ parked: 1, lettersWaiting: 1, lettersReason })
+  // Until its letter drops the job, an operator can still retry it.
+  expect(await client.groups.find('jobs', 'g', { partition: 0, offset: 1 })).toMatchObject({ behindParked: 0 })
   await client.topics.create('failed')
   await expect.poll(partition).toMatchObject({ lettersReason: expect.stringContaining('lacks keys') })
   await client.topics.alter('failed', { keys: true })
   await expect.poll(() => recordsOf('failed')).toMatchObject([{ value: 'pay' }])
+  await client.groups.wait('jobs', 'g', { latestOf: 'ann' })
   await expect.poll(partition).toMatchObject({ parked: 0, lettersWaiting: 0 })
 })
 
