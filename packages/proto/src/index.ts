@@ -43,6 +43,7 @@ export {
   encodeStoredCommand,
   type NewPartitionCommand,
 } from './partition-command.ts'
+export * from './plain-sought.ts'
 export { decodeHeaders, encodeHeaders } from './record-headers.ts'
 export { encodeScheduleCommand, scheduleCommand } from './schedule-command.ts'
 export { AboveLevelError, encodeStored, type StoredPart, storedLevel, storedName } from './stored-message.ts'

@@ -65,7 +65,6 @@ export class BenchTopic {
     if (existing === undefined) {
       const { name = `bench-${randomBytes(4).toString('hex')}`, partitions = 1, replication } = request
       const config = replication === undefined ? {} : { replication }
-      // Retention must not remove records during the measurement and verification.
       await createTopic(cluster, { name, partitions, ...config })
       const topic = await waitForLeaders(cluster, name, partitions).catch(async error => {
         await change(cluster, TopicService.method.deleteTopic, { name })

@@ -1,6 +1,7 @@
 /**
  * Decides when the key of a record that a cancel or a seek has taken is unlocked, on the partition's leader: once its
- * member has reported that no handler runs for it, once that member is lost, or after {@link CANCEL_LOCK_MS}. No I/O and no clock.
+ * member has reported that no handler runs for it, once that member is lost, or after {@link CANCEL_LOCK_MS}.
+ * No I/O and no clock.
  */
 
 import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
@@ -48,19 +49,18 @@ export class CancelLocks {
     const { locksCancelled, keyConcurrency = 0 } = settings
     const sent = new Set(cancels.flatMap(({ offset, isUnsent }) => (isUnsent === true ? [] : offset)))
     if (locksCancelled !== true || sent.size === 0) return {}
-    const offsets = [...this.#state.handOuts.values()].flatMap(({ records }) =>
-      records
-        .offsets()
-        .filter(offset => sent.has(offset) && (keyConcurrency > 0 || records.lockOf(offset) !== NO_LOCK)),
-    )
-    return offsets.length === 0 ? {} : { keepsLocked: offsets.sort((a, b) => a - b) }
+    return this.#held((offset, lock) => sent.has(offset) && (keyConcurrency > 0 || lock !== NO_LOCK))
   }
 
   /** Selects the records of an ordered group that a seek takes from their members. */
   toKeepAtSeek({ mayBlockKeys }: PartitionSettings): Pick<GroupChange, 'keepsLocked'> {
     if (mayBlockKeys !== true) return {}
+    return this.#held((_, lock) => lock !== NO_LOCK)
+  }
+
+  #held(isKept: (offset: number, lock: number) => boolean): Pick<GroupChange, 'keepsLocked'> {
     const offsets = [...this.#state.handOuts.values()].flatMap(({ records }) =>
-      records.offsets().filter(offset => records.lockOf(offset) !== NO_LOCK),
+      records.offsets().filter(offset => isKept(offset, records.lockOf(offset)!)),
     )
     return offsets.length === 0 ? {} : { keepsLocked: offsets.sort((a, b) => a - b) }
   }
