@@ -246,11 +246,10 @@ export class Workers implements Workload {
     const toStart = world.random.chance(0.4)
     for (const partition of partitions) {
       const offset = toStart ? 0 : world.random.int(partition.records.length + 1)
-      const seek = async ({ consumers }: SimReplica): Promise<void> => {
-        const state = consumers.keepsParked ? consumers.state(this.#group.id) : undefined
-        const keepsOpen = state !== undefined && !(await consumers.hasBacklogBefore(this.#group, state, offset))
-        await consumers.seek(this.#group, offset, { keepsOpen })
-      }
+      // A seek to a time keeps any backlog, and one with `skip` keeps none.
+      const keepsOpen = world.random.chance(0.5)
+      const seek = ({ consumers }: SimReplica): Promise<void> =>
+        consumers.seek(this.#group, offset, { keepsOpen: keepsOpen && consumers.keepsParked })
       world.after(world.random.int(300), () => this.#operate(partition, seek))
     }
   }
