@@ -2,7 +2,7 @@
 /** A parked job blocks its key until an operator ends that, and a seek ends no job that it was not meant to skip. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type Topic, text } from '@millrace/client'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, type MockInstance, test, vi } from 'vitest'
 import { addPartitions } from '../keys/add-partitions.ts'
 
 const DAY_MS = 86_400_000
@@ -159,6 +159,12 @@ test('a job that only its flow keeps from being dropped blocks its key', async (
 })
 
 describe('a seek', () => {
+  let warn: MockInstance<typeof process.emitWarning>
+  beforeEach(() => {
+    warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+    return () => warn.mockRestore()
+  })
+
   test.for([
     ['with newer records', ['cy 1']],
     ['in a quiet partition', []],
@@ -186,6 +192,17 @@ describe('a seek', () => {
     expect(done.toSorted()).toEqual(['ann 1', 'ann 2', ...newer, ...newer, 'dan 1'])
   })
 
+  test('back to an offset keeps the same records when it is repeated', async () => {
+    const worker = await work({ keyRatePerSecond: 0.001 })
+    await append('bob 1', 'bob 2', 'cy 1', 'dan 1')
+    await expect.poll(() => done.toSorted()).toEqual(['bob 1', 'cy 1', 'dan 1'])
+    await worker.stop()
+    const seek = () => client.groups.seek('jobs', 'g', { offset: 2 })
+    for (const sought of [await seek(), await seek()])
+      expect(sought).toEqual([{ partition: 0, from: 1, to: 2, kept: 1 }])
+    expect(await client.groups.seek('jobs', 'g', { offset: 3 })).toMatchObject([{ skipped: 2 }])
+  })
+
   test('to a time cancels a backlog only with skip', async () => {
     const worker = await work()
     await append('bob 1')
@@ -194,6 +211,7 @@ describe('a seek', () => {
     await append('bob 2', 'cy 1')
     const to = { time: Date.now() + DAY_MS }
     expect(await client.groups.seek('jobs', 'g', to)).toEqual([{ partition: 0, from: 1, to: 3, kept: 2 }])
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('keeps 2 unfinished records'), 'MillraceWarning')
     expect(await stateAt(1)).toBe('ahead')
     expect(await client.groups.seek('jobs', 'g', to, { skip: true })).toEqual([
       { partition: 0, from: 1, to: 3, skipped: 2 },

@@ -61,6 +61,12 @@ export const PARKED_KEYS: readonly Mutant[] = [
     [CONTRACT, 'in a quiet partition'],
   ),
   mutant(
+    'repeated-seek-skips',
+    'the records that a seek has kept count as a backlog for the next one',
+    { file: `${GROUPS}/reads/backlog.ts`, from: ' state.keptBelow,', to: '' },
+    [CONTRACT, 'keeps the same records when it is repeated'],
+  ),
+  mutant(
     'added-partition-inherits-no-pause',
     'an unordered group opens in an added partition without its paused keys',
     { file: `${GROUPS}/leader/inherited-pauses.ts`, from: '[...byDigest.values()]', to: '[]' },

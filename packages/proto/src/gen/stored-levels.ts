@@ -228,6 +228,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     locked_by_cancel: 21,
     window_start: 22,
     paused: 22,
+    kept_below: 23,
   },
   'millrace.v1alpha1.ConsumerGroupSettings': {
     attempts_max: 2,

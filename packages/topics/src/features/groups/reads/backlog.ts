@@ -43,7 +43,8 @@ async function hasUnreached(
 ): Promise<boolean> {
   const heldUp = heldUpHashes(state)
   if (order === 'partition' && heldUp.size > 0) return false
-  let from = Math.max(state.past.end, replica.logStartOffset)
+  // A seek forgets which later records the group has passed. Its repetition must keep the same records.
+  let from = Math.max(state.past.end, state.keptBelow, replica.logStartOffset)
   // The limit bounds the time of the call.
   const end = Math.min(offset, from + CONSUMER_LIMITS.offsetsAheadMax)
   while (from < end) {
