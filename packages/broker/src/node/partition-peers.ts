@@ -5,7 +5,7 @@ import { appendAsNode } from '../core/append/append-as-node.ts'
 import { askIds } from '../core/append/find-ids.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import { askKept } from '../features/compaction/read-kept.ts'
-import { askPausedKeys } from '../features/groups/keys/key-pauses.ts'
+import { askPausedKeys, sendPause } from '../features/groups/keys/key-pauses.ts'
 import { askOpenKeys } from '../features/groups/keys/open-keys.ts'
 import { askKeys } from '../features/keys/find-keys.ts'
 import { askOuterFlow, sendCloseJobs, sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
@@ -22,6 +22,7 @@ export function partitionPeers(context: () => BrokerContext): PartitionPeers {
     findUnfinished: (topic, question) => askUnfinished(context(), topic, question),
     openKeys: (group, question) => askOpenKeys(context(), group, question),
     pausedKeys: (group, partition) => askPausedKeys(context(), group, partition),
+    pauseKey: (group, partition, key) => sendPause(context(), group, partition, key),
     transfer: request => sendTransfer(context(), request),
     reportJobs: request => sendJobsReport(context(), request),
     closeJobs: request => sendCloseJobs(context(), request),

@@ -28,6 +28,7 @@ export function noPeers(): TopicsOptions['peers'] {
     findUnfinished: unreachable,
     openKeys: unreachable,
     pausedKeys: unreachable,
+    pauseKey: unreachable,
     transfer: unreachable,
     reportJobs: unreachable,
     closeJobs: unreachable,

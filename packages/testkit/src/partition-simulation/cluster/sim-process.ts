@@ -187,6 +187,9 @@ export class SimProcess {
       openKeys: (group, question) => peers.callLeader(question.partition, to => to.consumers.openKeys(group, question)),
       pausedKeys: ({ id }, partition) =>
         peers.callLeader(partition, async to => [...(to.consumers.state(id)?.paused.all() ?? [])]),
+      pauseKey: async (group, partition, key) => {
+        await peers.callLeader(partition, to => to.consumers.setPaused(group, [key], true))
+      },
       transfer: async request => {
         if (world.hasFaults && world.random.chance(SLOW_TRANSFERS_SHARE))
           await world.sleep(world.random.int(SLOW_TRANSFER_MS))

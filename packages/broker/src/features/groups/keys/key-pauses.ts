@@ -22,6 +22,8 @@ import { assertKeyCalls } from './record-keys.ts'
 type Calls = typeof GroupService.method
 
 const PAGE = { size: 1_000, timeoutMs: 5_000 }
+/** A resume waits for a pause that is being sent, and the SDK three seconds for the resume. */
+const SEND_TIMEOUT_MS = 2_000
 const HASH_DIGITS = 8
 const ID = new RegExp(`^[0-9a-f]{${HASH_DIGITS + 2 * DIGEST_BYTES}}$`)
 
@@ -48,6 +50,17 @@ export async function askPausedKeys(
   return paused
 }
 
+/** @throws MillraceError UNKNOWN_TOPIC if the topic was deleted; NO_LEADER, THROTTLED */
+export async function sendPause(
+  context: BrokerContext,
+  group: ConsumerGroupInfo,
+  partition: number,
+  key: KeyId,
+): Promise<void> {
+  const request = { ...namesOf(context, group), partition, id: formatKeyId(key) }
+  await context.call(GroupService.method.pauseKey, request, { deadline: performance.now() + SEND_TIMEOUT_MS })
+}
+
 /**
  * Asks all partitions first, so that a refusal in one pauses the key in none.
  * @throws MillraceError INVALID_ARGUMENT, THROTTLED, UNSUPPORTED
@@ -55,7 +68,8 @@ export async function askPausedKeys(
 export function pauseKey(): Row<Calls['pauseKey']> {
   const row = onPartitionLeaders(GroupService.method.pauseKey, pauseInPartitions)
   const run: typeof row.run = async (context, request, call) => {
-    if (call.forwarded || request.dryRun) return await row.run(context, request, call)
+    const isFromNode = call.forwarded || call.access === undefined
+    if (isFromNode || request.dryRun) return await row.run(context, request, call)
     await row.run(context, { ...request, dryRun: true }, call)
     // A group that only Kafka clients have used would otherwise expire with its pauses.
     await ensureGroup(context, (await findGroup(context, request)).topic, request.group, undefined)
@@ -67,9 +81,15 @@ export function pauseKey(): Row<Calls['pauseKey']> {
 /** @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED */
 export function resumeKey(): Row<Calls['resumeKey']> {
   const row = onPartitionLeaders(GroupService.method.resumeKey, resumeInPartitions)
-  const run: typeof row.run = (context, request, call) => {
+  const run: typeof row.run = async (context, request, call) => {
     const resume = () => row.run(context, request, call)
-    return call.forwarded ? resume() : inAllPartitions(context, request, resume)
+    if (call.forwarded) return await resume()
+    const first = await inAllPartitions(context, request, resume)
+    const { topic, group } = await findGroup(context, request)
+    if (group.order !== 'none' || context.topics.consumers.placesOf(topic.name) === undefined) return first
+    // A partition may have sent its pause to one that had resumed the key already. All such pauses have arrived by now.
+    const second = await resume()
+    return { changed: first.changed || second.changed === true }
   }
   return { ...row, run }
 }
@@ -101,12 +121,12 @@ interface ChangeAnswer {
 const pauseInPartitions: PartitionMethod<Calls['pauseKey']> = {
   split: async (context, request) => {
     await checkGroup(context, request)
-    idOfKey(request.key)
+    namedKey(request)
     return await inOneOrAll(context, request)
   },
   handle: async (context, { groups: { host } }, request) => {
     const { group } = await findGroup(context, request)
-    const key = idOfKey(request.key)
+    const key = namedKey(request)
     if (!request.dryRun) return { changed: await host.setPaused(group, [key], true) }
     const refusal = host.pauseRefusal(group, key)
     if (refusal !== undefined) throw refusal

@@ -54,6 +54,7 @@ async function compacted(end: number, kept: number[], level = FEATURE_LEVEL) {
       places: () => undefined,
       partitions: () => 1,
       ...NO_FLOWS,
+      pauseKey: () => Promise.reject(new Error('the topic has one partition')),
       pausedKeys: () => Promise.reject(new Error('the topic has one partition')),
       openKeys: () => Promise.reject(new Error('the topic has one partition')),
       hasSpace: () => true,

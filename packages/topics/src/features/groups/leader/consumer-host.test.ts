@@ -1,6 +1,6 @@
 /** The consumer groups of a partition on its leader, over a group whose entries the test commits. */
 import { encodeRecordSet, keyHash, MillraceError, partitionOf, RecordSetBuilder } from '@millrace/record'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
 import { proposeCommand } from '../../../partition/propose-command.ts'
 import { PartitionHistory } from '../../../placement/partition-history.ts'
@@ -10,6 +10,7 @@ import type { MemberMessage } from '../changes/member-table.ts'
 import type { KeyAnswer, KeyQuery } from '../dispatch/moved-keys.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS } from '../tables/consumer-limits.ts'
+import { type KeyId, keyIdOf } from '../tables/paused-keys.ts'
 import type { MemberChannel } from './active-group.ts'
 import { ConsumerHost } from './consumer-host.ts'
 
@@ -35,6 +36,7 @@ let places: PartitionHistory | undefined
 let questions: KeyQuery[]
 let answer: KeyAnswer | undefined
 let timers: Set<{ readonly dueMs: number; readonly run: () => void }>
+const pauseKey = vi.fn<(partition: number, key: KeyId) => Promise<void>>(async () => undefined)
 
 beforeEach(async () => {
   nowMs = 100_000
@@ -44,6 +46,7 @@ beforeEach(async () => {
   places = undefined
   questions = []
   answer = undefined
+  pauseKey.mockReset()
   at = await PartitionFixture.create()
   at.group.lead()
   host = newHost()
@@ -66,6 +69,7 @@ function newHost(): ConsumerHost {
     partitions: () => 1,
     ...NO_FLOWS,
     pausedKeys: async () => [],
+    pauseKey: (_, partition, key) => pauseKey(partition, key),
     openKeys: async (_, question) => {
       questions.push(question)
       if (answer === undefined) throw new MillraceError('NO_LEADER', 'no leader')
@@ -673,6 +677,55 @@ async function lead(partition: number): Promise<void> {
   places = new PartitionHistory(4, GROWTHS)
   host = newHost()
 }
+
+describe('the pause of a moved key without order', () => {
+  const moved = keyOf(0, 1)
+  const key = keyIdOf(Buffer.from(moved))
+  const unordered: ConsumerGroupInfo = { ...GROUP, order: 'none' }
+
+  /** A member pauses the key, and leaves. */
+  async function pause(): Promise<void> {
+    info = unordered
+    await lead(1)
+    append(moved)
+    const one = new Member(1, 1)
+    host.join(unordered, one, 0, [])
+    await settle()
+    host.settle(GROUP.id, 1, [{ fence: fenceOf(), offsets: [0], outcome: 'returned', pauses: key }])
+    await settle()
+    host.leave(GROUP.id, one, true)
+    expect(pauseKey).toHaveBeenCalledExactlyOnceWith(0, expect.objectContaining(key))
+  }
+
+  test('is sent to its other partition until it has arrived', async () => {
+    pauseKey.mockRejectedValueOnce(new Error('no leader')).mockRejectedValueOnce(new Error('no leader'))
+    await pause()
+    await pass(10_000)
+    expect(pauseKey).toHaveBeenCalledTimes(3)
+    expect(logged.splice(0)).toEqual([expect.stringMatching(/keeps trying to pause keys .*: no leader/)])
+  })
+
+  test('is sent again by a new leader', async () => {
+    await pause()
+    host = newHost()
+    host.join(unordered, new Member(1, 1), 0, [])
+    await pass(2_000)
+    expect(pauseKey).toHaveBeenCalledTimes(2)
+  })
+
+  test('delays a resume while it is in flight, and is not sent after it', async () => {
+    const sent = Promise.withResolvers<void>()
+    pauseKey.mockReturnValueOnce(sent.promise)
+    await pause()
+    const resumed = vi.fn()
+    void host.setPaused(unordered, [key], false).then(resumed)
+    await settle()
+    expect(resumed).not.toHaveBeenCalled()
+    sent.reject(new Error('no leader'))
+    await pass(5_000)
+    expect([resumed.mock.calls, pauseKey.mock.calls.length, logged.splice(0).length]).toEqual([[[true]], 1, 1])
+  })
+})
 
 test('a record of a key that has been in another partition waits until the older ones there are done', async () => {
   await lead(1)
