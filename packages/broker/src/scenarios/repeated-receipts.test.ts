@@ -1,5 +1,6 @@
 /** A receipt that comes twice, in one call or in two. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { parseReceipt } from '../features/groups/receipts.ts'
 import { type Broker, startBroker } from '../node/start-broker.ts'
 
 let broker: Broker
@@ -64,6 +65,19 @@ test('a repeated acknowledgement is settled', async () => {
   const receipt = await newReceipt()
   for (let call = 0; call < 2; call++) expect(await settle({ ack: [receipt] })).toEqual({ settled: 1, lost: [] })
   expect(await settle({ nack: [receipt] })).toEqual({ settled: 0, lost: [receipt] })
+})
+
+test('an acknowledgement from before a seek back settles nothing, and is lost even after the job is done', async () => {
+  const late = await newReceipt()
+  const lost = { settled: 0, lost: [late] }
+  await post('groups/g/seek', { to: parseReceipt(late).offset })
+  expect(await settle({ ack: [late] })).toEqual(lost)
+  const { records } = (await post('groups/g/take?waitMs=20s')) as { records: [{ receipt: string; offset: number }] }
+  expect(records).toMatchObject([{ offset: parseReceipt(late).offset }])
+  expect(await settle({ ack: [late] })).toEqual(lost)
+  expect(await settle({ extend: [records[0].receipt] })).toEqual({ settled: 1, lost: [] })
+  expect(await settle({ ack: [records[0].receipt] })).toEqual({ settled: 1, lost: [] })
+  expect(await settle({ ack: [late] })).toEqual(lost)
 })
 
 test('the acknowledgement of a revoked receipt is lost, even if another caller has done the job', async () => {

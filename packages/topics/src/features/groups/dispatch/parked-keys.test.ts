@@ -1,8 +1,9 @@
 import { keyHash } from '@millrace/record'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
 import { OneMemberGroup } from '../../../testing/one-member-group.ts'
 import { keyIdOf } from '../tables/paused-keys.ts'
+import { Holders } from './holders.ts'
 
 /** These two have the same CRC-32. */
 const [ANN, TWIN] = ['plumless', 'buckeroo']
@@ -106,4 +107,19 @@ test('the keys of many blocked hashes are read together, in the order of the log
   const { scan, stopped } = group.leader.dispatcher
   scan.add([...names, ...names].map(name => idOf(name).hash))
   expect(stopped.nextUnread(8, 12)?.offsets).toEqual([0, 1, 2, 3, 4, 5, 6, 7])
+})
+
+test('parking many keys at once takes linear work', () => {
+  /** A member holds one record of each key, parks half of them, and gets the next records of the other half. */
+  function countOffers(count: number): number {
+    const locks = Array.from({ length: count }, (_, i) => i + 1)
+    const group = new OneMemberGroup({ order: 'key', mayBlockKeys: true }, locks)
+    const taken = group.take(count)
+    group.keys.push(...locks)
+    group.settle(taken.slice(0, count / 2), 'parked')
+    using offer = vi.spyOn(Holders.prototype, 'offer')
+    expect(group.take(count).filter(offset => offset >= 1.5 * count)).toHaveLength(count / 2)
+    return offer.mock.calls.length
+  }
+  expect(countOffers(400)).toBeLessThanOrEqual(5 * countOffers(100))
 })
