@@ -237,6 +237,7 @@ export function printFoundRecord(terminal: Terminal, found: FoundRecord, nowMs: 
   else if ('offset' in found) terminal.print(recordLine(found, nowMs))
   else terminal.print(found.outcome ?? PLACES[found.state])
   if ('paused' in found) terminal.print('its key is paused')
+  const where = 'parkedPartition' in found ? ` of partition ${found.parkedPartition}` : ''
   if ('behindParked' in found)
-    terminal.print(`it waits behind the parked record at offset ${found.behindParked}: retry or drop that one`)
+    terminal.print(`it waits behind the parked record at offset ${found.behindParked}${where}: retry or drop that one`)
 }

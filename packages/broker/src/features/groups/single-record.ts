@@ -11,6 +11,7 @@ import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 import { findGroup } from './group-admin.ts'
 import { cursorOf, startOf } from './group-moves.ts'
 import { holdersOf } from './group-view.ts'
+import { askStopped, type StoppedElsewhere } from './keys/open-keys.ts'
 import { addKeys, hasPausedKey, parkedBefore } from './keys/record-keys.ts'
 import { openRecordAt, openRecordMessage, recordInTransit } from './open-records.ts'
 import { frameOf } from './record-timestamp.ts'
@@ -61,7 +62,9 @@ export const findRecord: PartitionMethod<Calls['findRecord']> = {
     const found = await stateOf(partition, group, offset)
     if (request.timestamp !== 0n && found.place !== RecordPlace.AHEAD)
       await checkSame(partition, offset, Number(request.timestamp))
-    return { ...found, topicId: BigInt(topic.id) }
+    const elsewhere =
+      found.place === RecordPlace.AHEAD ? await askStopped(context, partition, group, offset) : undefined
+    return { ...withCauses(found, elsewhere), topicId: BigInt(topic.id) }
   },
   join: ([answer]) => answer!,
 }
@@ -97,6 +100,15 @@ async function stateOf(partition: Partition, group: ConsumerGroupInfo, offset: n
     ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }),
     ...(place === RecordPlace.AHEAD && parked !== undefined && { behindParked: BigInt(parked) }),
   }
+}
+
+/** Adds the causes for which a record waits in other partitions. A parked record of its own partition takes precedence. */
+function withCauses(found: Found, elsewhere: StoppedElsewhere | undefined): Found {
+  if (elsewhere === undefined) return found
+  const { isPaused, parked } = elsewhere
+  const paused = isPaused || found.paused === true
+  if (parked === undefined || found.behindParked !== undefined) return { ...found, paused }
+  return { ...found, paused, behindParked: BigInt(parked.offset), parkedPartition: parked.partition }
 }
 
 /** Spares a waiting caller the second for which a settlement may be queued. If the commit is slow, the caller asks again. */

@@ -54,7 +54,8 @@ const PLACES = {
 }
 
 /** Renders one record's state in a consumer group. */
-export function foundJson({ place, before, record, outcome, paused, behindParked }: FindRecordResponse): object {
+export function foundJson(found: FindRecordResponse): object {
+  const { place, before, record, outcome, paused, behindParked, parkedPartition } = found
   const pause = paused && { paused }
   if (record !== undefined) return { ...recordJson(record), ...pause }
   const state = nameIn(PLACES, place)
@@ -62,7 +63,7 @@ export function foundJson({ place, before, record, outcome, paused, behindParked
     state,
     outcome: outcomeName(outcome),
     ...(place === RecordPlace.AHEAD && { before: Number(before), ...pause }),
-    ...(behindParked !== undefined && { behindParked: Number(behindParked) }),
+    ...(behindParked !== undefined && { behindParked: Number(behindParked), parkedPartition }),
   }
 }
 

@@ -14,8 +14,15 @@ export type FoundRecord =
   /**
    * The record has not been handed out yet. `before` counts the unfinished records that precede it in its partition.
    * `paused` is set while the record's key is paused, and `behindParked` is the offset of the parked record for which it waits.
+   * `parkedPartition` is set if that record is in another partition, because added partitions have moved the key.
    */
-  | { readonly state: 'ahead'; readonly before: number; readonly paused?: true; readonly behindParked?: number }
+  | {
+      readonly state: 'ahead'
+      readonly before: number
+      readonly paused?: true
+      readonly behindParked?: number
+      readonly parkedPartition?: number
+    }
   /** The record is held by a member, has results in transit, awaits redelivery, or is parked. */
   | (OpenRecord & { readonly paused?: true })
   /** The record will not be redelivered; an erased one is `cancelled`. `outcome` is absent if the node does not know it. */
@@ -44,10 +51,11 @@ export async function* followRecord(
 }
 
 export function foundRecord(found: FindRecordResponse): FoundRecord {
-  const { place, before, record, outcome: wire, paused, behindParked } = found
+  const { place, before, record, outcome: wire, paused, behindParked, parkedPartition } = found
   const pause = paused ? { paused } : {}
   if (record !== undefined) return Object.assign(openRecord(record), pause)
-  const parking = behindParked === undefined ? {} : { behindParked: Number(behindParked) }
+  const elsewhere = parkedPartition === undefined ? {} : { parkedPartition }
+  const parking = behindParked === undefined ? {} : { behindParked: Number(behindParked), ...elsewhere }
   if (place === RecordPlace.AHEAD) return { state: 'ahead', before: Number(before), ...pause, ...parking }
   const outcome = outcomeName(wire)
   return { state: place === RecordPlace.REMOVED ? 'removed' : 'done', ...(outcome && { outcome }) }

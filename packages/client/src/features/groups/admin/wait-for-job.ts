@@ -90,7 +90,8 @@ function notDone(name: GroupName, found: FoundRecord | undefined): MillraceError
 }
 
 function stateText(found: FoundRecord): string {
+  const where = 'parkedPartition' in found ? ` of partition ${found.parkedPartition}` : ''
   if ('behindParked' in found)
-    return `it waits behind the parked job at offset ${found.behindParked}, until groups.retry or groups.drop`
+    return `it waits behind the parked job at offset ${found.behindParked}${where}, until groups.retry or groups.drop`
   return `it is ${found.state}${'paused' in found ? ', and its key is paused' : ''}`
 }
