@@ -1,9 +1,7 @@
-// @module-tag slow
 /** Results, `appendAll` and a flow in the SDK against three nodes, of which one is killed and another one stopped. */
 import { json, type Topic } from '@millrace/client'
 import { expect, test } from 'vitest'
-import { startCluster } from '../../../packages/testkit/src/index.ts'
-import '../../end-to-end/base/without-turbofan.mjs'
+import { startCluster } from '../base/testkit.ts'
 
 const KEYS = 12
 const LONG = { timeout: 60_000 }
