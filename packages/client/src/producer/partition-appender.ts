@@ -19,6 +19,7 @@ import type { LaneAction, LaneConfig } from '../lane/lane-action.ts'
 import { errorFailure, failureError } from '../links/append-failure.ts'
 import type { AppendLink, PartitionExpectation } from '../links/append-link.ts'
 import { LeaderSearch, type LeaderSearchContext } from '../links/leader-search.ts'
+import { isRenewal } from '../transport/authorized-transport.ts'
 import { isTransient, rpcError } from '../transport/rpc-error.ts'
 import {
   type AppendBatch,
@@ -387,7 +388,7 @@ export class PartitionAppender {
       if (error.code === 'TOPIC_REPLACED') this.onReplaced()
       if (isTransient(error)) this.#lane.notFound(now(), errorFailure(error))
       else this.#lane.permanentFailure(errorFailure(error), now())
-      this.#reportProblem(error)
+      if (!isRenewal(error)) this.#reportProblem(error)
     }
     this.#act()
   }

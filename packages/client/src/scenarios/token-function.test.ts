@@ -3,7 +3,7 @@
 import { inspect } from 'node:util'
 import { MillraceError } from '@millrace/record'
 import { firstValueFrom } from 'rxjs'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type Client, type ConnectOptions, connect, text } from '../index.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import { connect as connectWeb } from '../web.ts'
@@ -28,6 +28,27 @@ const orders = (client: Client) => client.topic('orders', { value: text })
 function accept(valid: string): void {
   cluster.access = ({ authorization }) =>
     authorization === `Bearer ${valid}` ? undefined : new MillraceError('UNAUTHENTICATED', 'it has ended')
+}
+
+/**
+ * Gives each request a new token. The next `count` tokens that are sent to `method` expire before they arrive.
+ * @param shiftMs is added to the time of expiry that the node reports
+ */
+function expireOnTheWay(method: string, count: number, shiftMs = 0): void {
+  const expireTimes = new Map<string | null | undefined, number>()
+  token = async () => {
+    const name = `token-${asked}`
+    const expireTime = Date.now() + 1
+    expireTimes.set(`Bearer ${name}`, expireTime + shiftMs)
+    await vi.waitUntil(() => Date.now() >= expireTime, { interval: 1, timeout: PATIENT.attemptTimeoutMs })
+    return name
+  }
+  let left = count
+  cluster.access = call => {
+    const expireTime = expireTimes.get(call.authorization)
+    if (expireTime === undefined || !call.method.startsWith(method) || left-- <= 0) return undefined
+    return new MillraceError('UNAUTHENTICATED', 'it has expired', { details: { expireTime } })
+  }
 }
 
 async function askedAgain(times = 1): Promise<void> {
@@ -159,12 +180,46 @@ describe.each([
     },
   )
 
-  test('a call whose token ends on the way is repeated once, with the new one', async () => {
+  test('a call whose token is refused is repeated once, with the new one', async () => {
     const tokens = ['ended', 'first', 'ended', 'also-ended', 'first']
     token = async () => tokens.shift()!
     const client = open()
     await client.topics.list()
     await expect(client.topics.list()).rejects.toMatchObject({ code: 'UNAUTHENTICATED', message: 'it has ended' })
+  })
+
+  test.each(['TopicService', 'LogService.Append', 'LogService.Read'])(
+    'tokens that expire on the way to %s are replaced, also several in a row',
+    async method => {
+      expireOnTheWay(method, 4)
+      const client = open()
+      const states = new Set<string>()
+      client.status$.subscribe(({ state }) => states.add(state))
+      await orders(client).append({ value: 'a' })
+      expect(await stored(client)).toEqual(['a'])
+      expect(states).not.toContain('reconnecting')
+    },
+  )
+
+  test('a call that outlasts each of its tokens ends as retryable', async () => {
+    expireOnTheWay('TopicService', Number.POSITIVE_INFINITY)
+    await expect(open().topics.delete('orders')).rejects.toMatchObject({
+      code: 'UNAUTHENTICATED',
+      outcome: 'not_stored',
+      retryable: true,
+      message: expect.stringContaining('outlasted 5 tokens'),
+    })
+  })
+
+  test.each([
+    ['before they were requested', -3_600_000],
+    ['only by the clock of the node', 3_600_000],
+  ])('two tokens that have expired %s end calls and reads', async (_when, shiftMs) => {
+    const refused = { message: 'it has expired', retryable: false }
+    expireOnTheWay('TopicService', 2, shiftMs)
+    await expect(open().topics.delete('orders')).rejects.toMatchObject(refused)
+    expireOnTheWay('LogService.Read', 2, shiftMs)
+    await expect(stored(open())).rejects.toMatchObject(refused)
   })
 
   test.each(['throws', 'rejects'])('a function that %s when it gets an argument is asked without one', async how => {

@@ -1,30 +1,45 @@
 /**
  * Adds the client's token to each call, and retries with a renewed token if a node rejects it. A call is retried only
  * if the node reports that it had no effect.
+ *
+ * Two rejected tokens in a row end a call, because a third would not help. A token that expired on the way does not
+ * count: it was valid when it was requested, so the next one is likely to be valid too.
  */
 import type { Transport } from '@connectrpc/connect'
 import { TOKEN_PREFIX } from '@millrace/credentials/secret-text'
 import { MillraceError } from '@millrace/record'
+import { wallMs } from '@millrace/record/real-timers'
 import type { ClientToken, Token } from './client-token.ts'
 import { isFromBroker, rpcError } from './rpc-error.ts'
+
+/** Bounds a unary call that takes longer than its tokens live. */
+const TOKENS_PER_CALL_MAX = 5
 
 export function authorizedTransport(transport: Transport, tokens: ClientToken): Transport {
   return {
     unary: async (method, signal, timeoutMs, header, input, contextValues) => {
       const send = (token: Token) =>
         transport.unary(method, signal, timeoutMs, withToken(header, token), input, contextValues)
+      let askedMs = wallMs()
       const found = tokens.get(input, signal)
-      const sent = found instanceof Promise ? await found : found
-      try {
-        return await send(sent)
-      } catch (reason) {
-        if (tokens.isFixed || isIdentityToken(sent) || !isTokenRefused(reason)) throw reason
-        const newer = await tokens.get(input, signal, sent)
-        if (newer === sent) throw reason
-        return await send(newer)
+      let sent = found instanceof Promise ? await found : found
+      let invalidTokens = 0
+      for (let sentTokens = 1; ; sentTokens++) {
+        try {
+          return await send(sent)
+        } catch (reason) {
+          if (tokens.isFixed || isIdentityToken(sent) || !isTokenRefused(reason)) throw reason
+          if (!hasExpiredSince(askedMs, reason) && ++invalidTokens > 1) throw reason
+          if (sentTokens === TOKENS_PER_CALL_MAX) throw tokensTooShortLived(reason)
+          askedMs = wallMs()
+          const newer = await tokens.get(input, signal, sent)
+          if (newer === sent) throw reason
+          sent = newer
+        }
       }
     },
     stream: async (method, signal, timeoutMs, header, input, contextValues) => {
+      const askedMs = wallMs()
       const found = tokens.get(input, signal)
       const sent = found instanceof Promise ? await found : found
       const response = await transport.stream(method, signal, timeoutMs, withToken(header, sent), input, contextValues)
@@ -36,7 +51,9 @@ export function authorizedTransport(transport: Transport, tokens: ClientToken): 
       }
       const isCurrent = async (): Promise<boolean> => (await tokens.get(input, signal, sent)) === sent
       const ended = async (reason: unknown): Promise<never> => {
-        if (!isTokenRefused(reason) || !(isOpen || tokens.noteRefused(sent))) throw reason
+        if (!isTokenRefused(reason)) throw reason
+        const wasValid = isOpen || hasExpiredSince(askedMs, reason)
+        if (!wasValid && !tokens.noteRefused(sent)) throw reason
         // If the token function fails here, the next stream reports the error.
         throw (await isCurrent().catch(() => false)) ? reason : renewal(reason)
       }
@@ -53,6 +70,20 @@ export function isRenewal({ code, retryable, cause }: MillraceError): boolean {
 function renewal(cause: unknown): MillraceError {
   const message = 'the token of this stream is no longer valid: retrying with a new one'
   return new MillraceError('UNAUTHENTICATED', message, { cause, retryable: true })
+}
+
+function tokensTooShortLived(cause: unknown): MillraceError {
+  const message = `the call has outlasted ${TOKENS_PER_CALL_MAX} tokens in a row: try again, or use tokens that live longer`
+  return new MillraceError('UNAUTHENTICATED', message, { cause, retryable: true })
+}
+
+/**
+ * Whether a rejected token expired between `askedMs` and now. The client's clock must confirm the expiry, or a node
+ * whose clock is ahead would cause endless renewals.
+ */
+function hasExpiredSince(askedMs: number, refusal: unknown): boolean {
+  const { expireTime } = rpcError(refusal, 'sent').details
+  return typeof expireTime === 'number' && askedMs < expireTime && expireTime <= wallMs()
 }
 
 function withToken(given: ConstructorParameters<typeof Headers>[0], token: Token): Headers {
