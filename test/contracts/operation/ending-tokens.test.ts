@@ -10,6 +10,7 @@ import { startCluster, type TestCluster } from '../../../packages/testkit/src/in
 import '../../end-to-end/base/without-turbofan.mjs'
 
 const LONG = { timeout: 60_000 }
+const PATIENT = { appendTimeoutMs: LONG.timeout, connectTimeoutMs: LONG.timeout }
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f']
 const value = json<number>()
 
@@ -25,10 +26,7 @@ function settings(): Record<string, unknown> {
   return { 'auth.enabled': true, 'auth.openid': openid, readIdleMs: 200 }
 }
 
-/** A token must reach the node before it ends, also on a busy machine: the SDK gives up after two refused tokens in a row. */
-const RENEWAL_MS = 1_000
-
-/** Keeps each token until shortly before its end, as credential libraries do. */
+/** Keeps each token until its very end, so that tokens expire on the way on a fast machine too. */
 class Tokens {
   count = 0
   isAway = false
@@ -36,7 +34,7 @@ class Tokens {
   #endMs = 0
 
   readonly get = async (): Promise<string> => {
-    if (Date.now() < this.#endMs - RENEWAL_MS) return this.#token
+    if (Date.now() < this.#endMs) return this.#token
     if (this.isAway) throw new TypeError('fetch failed')
     this.#endMs = 1_000 * (Math.floor(Date.now() / 1_000) + 3)
     this.#token = provider.token({ exp: this.#endMs / 1_000 })
@@ -77,9 +75,13 @@ async function expectNobodyNotices(client: Client, tokens: Tokens, name: string,
   const readAll = async (): Promise<void> => {
     for await (const { records } of reading) for (const { key, value } of records) read[key!]!.push(value)
   }
-  const observation = jobs.observe({ from: 'earliest' }).subscribe(delivery => {
-    observed[delivery.record.key!]!.push(delivery.record.value)
-    delivery.ack()
+  const observing = Promise.withResolvers<never>()
+  const observation = jobs.observe({ from: 'earliest' }).subscribe({
+    next(delivery) {
+      observed[delivery.record.key!]!.push(delivery.record.value)
+      delivery.ack()
+    },
+    error: observing.reject,
   })
   await using working = topic('jobs', worker)
     .consume({ group: 'work', concurrency: KEYS.length, deathsMax: 1 })
@@ -106,14 +108,15 @@ async function expectNobodyNotices(client: Client, tokens: Tokens, name: string,
     hear(),
   ])
   const readDone = readAll()
-  const failed = Promise.all([written, readDone, working.finished])
+  const failed = Promise.all([written, readDone, working.finished, observing.promise])
   const goal = tokens.count + 4
   await Promise.race([failed, vi.waitUntil(() => tokens.count >= goal, LONG)])
   isOver = true
   await written
 
   await Promise.race([failed, vi.waitFor(async () => expect(await stored(topic('done'))).toEqual(sent), LONG)])
-  await vi.waitFor(() => expect({ read, observed }).toEqual({ read: sent, observed: sent }), LONG)
+  const arrived = vi.waitFor(() => expect({ read, observed }).toEqual({ read: sent, observed: sent }), LONG)
+  await Promise.race([failed, arrived])
   await vi.waitFor(() => expect(KEYS.map(key => table.get(key))).toEqual(KEYS.map(key => sent[key]!.at(-1))), LONG)
   expect(handled).toEqual(sent)
   expect([...attempts]).toEqual([1])
@@ -156,7 +159,7 @@ describe.concurrent('one node', () => {
   let admin: Client
   beforeAll(async () => {
     broker = await startBroker({ settings: settings() })
-    admin = connect(broker.url, { token: broker.adminToken })
+    admin = connect(broker.url, { ...PATIENT, token: broker.adminToken })
   })
   afterAll(async () => {
     await admin.close()
@@ -168,8 +171,8 @@ describe.concurrent('one node', () => {
     ['web', connectWeb],
   ] as const)('nobody notices, not even the status: %s', async ([name, connectTo]) => {
     const tokens = new Tokens()
-    await using client = connectTo(broker.url, { token: tokens.get })
-    await using worker = connect(broker.url, { token: tokens.get })
+    await using client = connectTo(broker.url, { ...PATIENT, token: tokens.get })
+    await using worker = connect(broker.url, { ...PATIENT, token: tokens.get })
     const statuses: ClientStatus[] = []
     for (const { status$ } of [client, worker]) status$.subscribe(status => statuses.push(status))
     await expectNobodyNotices(client, tokens, name, worker)
@@ -178,7 +181,7 @@ describe.concurrent('one node', () => {
 
   test('a job is not blamed for a provider that is away', async () => {
     const tokens = new Tokens()
-    await using client = connect(broker.url, { token: tokens.get })
+    await using client = connect(broker.url, { ...PATIENT, token: tokens.get })
     await admin.topics.create('away')
     await expectJobNotBlamed(admin, client, tokens, 'away')
   })
@@ -187,7 +190,7 @@ describe.concurrent('one node', () => {
     await admin.topics.create('hung', { partitions: 2 })
     const controller = new AbortController()
     let token = new Tokens().get
-    await using client = connect(broker.url, { token: () => token() })
+    await using client = connect(broker.url, { ...PATIENT, token: () => token() })
     const records = [0, 1].map(partition => client.topic('hung', { value }).record({ partition, value: 1 }))
     await client.appendAll(records)
     token = () => {
@@ -209,7 +212,7 @@ describe.concurrent('one node', () => {
       else askedSinceEnd++
       return token
     }
-    await using client = connect(broker.url, { token: ask })
+    await using client = connect(broker.url, { ...PATIENT, token: ask })
     const topic = client.topic('stale', { value })
     await topic.append({ key: 'a', value: 1 })
     await topic.stream('chat').append(1)
@@ -241,7 +244,7 @@ describe('three nodes', () => {
   let admin: Client
   beforeAll(async () => {
     cluster = await startCluster({ secure: true, settings: settings() })
-    admin = cluster.connect()
+    admin = cluster.connect(PATIENT)
   }, LONG.timeout)
   afterAll(async () => {
     await admin.close()
@@ -257,7 +260,7 @@ describe('three nodes', () => {
 
   test('a job is not blamed for a provider that is away, where its stream is passed on', async () => {
     const tokens = new Tokens()
-    await using client = (await followerOf('away')).connect({ token: tokens.get, routing: 'any' })
+    await using client = (await followerOf('away')).connect({ ...PATIENT, token: tokens.get, routing: 'any' })
     await expectJobNotBlamed(admin, client, tokens, 'away')
   })
 
@@ -288,7 +291,7 @@ describe('three nodes', () => {
 
   test.concurrent.for(['leader', 'any'] as const)('nobody notices with routing %s', async routing => {
     const tokens = new Tokens()
-    await using client = cluster.via(1).connect({ token: tokens.get, routing })
+    await using client = cluster.via(1).connect({ ...PATIENT, token: tokens.get, routing })
     await expectNobodyNotices(client, tokens, routing)
   })
 })
