@@ -18,6 +18,9 @@ import {
 const POLL = { timeout: 90_000, interval: 200 }
 const SMALL_HEAP = '--max-old-space-size=160'
 const LIMIT = 'limits.stateBytesMax'
+/** For calls that must succeed, however long a restart or an election takes. */
+const PATIENT = { appendTimeoutMs: POLL.timeout, connectTimeoutMs: POLL.timeout }
+const UNUSED_NAMES_FROM = 10_000_000
 
 afterEach(() => void vi.unstubAllEnvs())
 
@@ -26,18 +29,42 @@ async function createTopics(client: Client, partitions: number): Promise<void> {
   await client.topics.create('reports', { partitions: 3 })
 }
 
-/** @returns how many names were accepted in whole portions, and the refusal */
-async function fillUp(cluster: TestCluster, fill: Fill, portion: number): Promise<[number, MillraceError]> {
-  // Clients repeat a refused call until their time is over.
+interface Filled {
+  /** The names that were accepted in whole portions. */
+  readonly accepted: readonly string[]
+  readonly refusal: MillraceError
+}
+
+/** Adds portions of new names, numbered from `first`, until a node refuses one for lack of memory. */
+async function fillUp(cluster: TestCluster, fill: Fill, portion: number, first = 0): Promise<Filled> {
+  // Clients repeat a refused call until their time is over, and then report the last try.
   await using client = cluster.connect({ appendTimeoutMs: 10_000 })
-  for (let count = 0; ; count += portion) {
-    const error = await fill(client, namesFrom(count, portion)).then(
-      () => undefined,
-      (error: unknown) => error,
-    )
-    if (error instanceof MillraceError) return [count, error]
-    if (error !== undefined) throw error
+  const accepted: string[] = []
+  for (let next = first; ; next += portion) {
+    const names = namesFrom(next, portion)
+    try {
+      await fill(client, names)
+      accepted.push(...names)
+    } catch (error) {
+      if (!(error instanceof MillraceError)) throw error
+      if (error.message.includes(LIMIT)) return { accepted, refusal: error }
+      // The time also ends during a pause or an election. That portion may be stored, so it is not sent again.
+      if (error.code !== 'APPEND_TIMEOUT') throw error
+      process.stderr.write(`a portion was not refused, but timed out: ${error.message}\n`)
+    }
   }
+}
+
+/** The node then leads the only partition of `jobs` until the next election. */
+async function makeLeader(cluster: TestCluster, toNode: number): Promise<void> {
+  await vi.waitFor(async () => {
+    const response = await cluster.fetch('/millrace.v1alpha1.ClusterService/TransferLeadership', {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ topic: 'jobs', partition: 0, toNode }),
+    })
+    expect(response.status, await response.text()).toBe(200)
+  }, POLL)
 }
 
 interface Kind {
@@ -120,10 +147,9 @@ it.for(KINDS)('a node full of $kind refuses more, starts again, and can be empti
   const { kind, fill, portion, partitions = 12, settings = {}, free } = one
   vi.stubEnv('NODE_OPTIONS', SMALL_HEAP)
   await using cluster = await startCluster({ nodes: 1, settings })
-  await using client = cluster.connect()
+  await using client = cluster.connect(PATIENT)
   await createTopics(client, partitions)
-  const [count, refusal] = await fillUp(cluster, fill, portion)
-  expect(refusal.message).toContain(LIMIT)
+  const { accepted, refusal } = await fillUp(cluster, fill, portion)
   expect(refusal.message).toContain(`most for ${kind}`)
   const bytes = (await accountOf(cluster))[kind]
 
@@ -133,25 +159,29 @@ it.for(KINDS)('a node full of $kind refuses more, starts again, and can be empti
   await appendOne(cluster, 'reports', 'plain')
   expect(await readAll(cluster, 'reports')).toHaveLength(1)
 
-  await free(client, namesFrom(0, count))
-  await using fresh = cluster.connect()
-  await fill(fresh, namesFrom(10_000_000, portion))
+  await free(client, accepted)
+  await using fresh = cluster.connect(PATIENT)
+  await fill(fresh, namesFrom(UNUSED_NAMES_FROM, portion))
 })
 
 it('leaders refuse for a follower with a smaller heap, and go on while it is down', async () => {
   await using cluster = await startCluster()
-  await using client = cluster.connect()
+  await using client = cluster.connect(PATIENT)
   await createTopics(client, 1)
   const [leader] = await cluster.leaders('jobs')
   const small = cluster.nodes.find(({ node }) => node !== leader)!
   await small.stop()
   vi.stubEnv('NODE_OPTIONS', SMALL_HEAP)
   await small.restart()
-  const [count, refusal] = await fillUp(cluster, openFlows, 500)
+  let { refusal } = await fillUp(cluster, openFlows, 500)
+  // The small node refuses for itself if it has won an election meanwhile.
+  for (let round = 1; refusal.message.includes('this node has no memory'); round++) {
+    await makeLeader(cluster, leader!)
+    refusal = (await fillUp(cluster, openFlows, 500, round * 100_000)).refusal
+  }
   expect(refusal.message).toContain(`node ${small.node}, which has a replica, has no memory for jobs of flows`)
-  expect(refusal.message).toContain(LIMIT)
   await small.crash()
   await small.restart()
   await small.crash()
-  await openFlows(client, namesFrom(count, 500))
+  await openFlows(client, namesFrom(UNUSED_NAMES_FROM, 500))
 })
