@@ -46,7 +46,14 @@ export function differingSettings(wanted: SettingTexts, current: SettingTexts): 
 
 /** Describes differences, as in `partitions 3, not 6`. */
 export function differencesText(names: readonly string[], wanted: SettingTexts, current: SettingTexts): string {
-  return names.map(name => `${name} ${current[name]}, not ${wanted[name]}`).join('; ')
+  return names.map(name => differenceText(name, wanted[name], current[name])).join('; ')
+}
+
+function differenceText(name: string, wanted: string | undefined, current: string | undefined): string {
+  // `topicTexts` gives these limits the text `consumed`, which is not a value that a user can set for them.
+  const isLimit = name === 'retentionMs' || name === 'retentionBytes'
+  if (isLimit && current === 'consumed') return `retention until records are consumed, not ${name} ${wanted}`
+  return `${name} ${current}, not ${wanted}`
 }
 
 function lettersText({ topic, drop }: NonNullable<GroupValues['deadLetters']>): string {

@@ -27,6 +27,12 @@ test('a lifted limit may be chosen again or given up, but not replaced by anothe
   expect(() => ensureOld(lifted, { retentionMs: 30 * DAY_MS })).toThrow(DIFFER)
 })
 
+test.for(['retentionMs', 'retentionBytes'])('a refused %s names the retention of a queue in words', name => {
+  expect(() => ensureOld({ untilConsumed: true }, { [name]: DAY_MS }, false)).toThrow(
+    `topic jobs has retention until records are consumed, not ${name} ${DAY_MS}: `,
+  )
+})
+
 test('without the feature level, equal settings change nothing and others fail', () => {
   expect(ensureOld({ retentionMs: DAY_MS }, { retentionMs: DAY_MS, partitions: 3, keys: false }, false)).toEqual({})
   expect(() => ensureOld({ retentionMs: DAY_MS }, { retentionMs: 0 }, false)).toThrow(DIFFER)
