@@ -215,7 +215,7 @@ test('records that a group has not done are removed only by force', async () => 
   const trim = (query = '') => call(1, `/jobs/records?partition=0&before=1${query}`, undefined, 'DELETE')
   expect(await trim()).toMatchObject({
     status: 409,
-    error: { code: 'GROUP_BEHIND', message: expect.stringContaining('billing (1 records)') },
+    error: { code: 'GROUP_BEHIND', message: expect.stringContaining('billing (1 record)') },
   })
   expect(await trim('&force=true')).toMatchObject({ status: 200, logStartOffset: 1 })
   expect(await trim()).toMatchObject({ status: 200 })

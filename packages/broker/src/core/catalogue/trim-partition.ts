@@ -35,7 +35,9 @@ function refuseIfNeeded(topic: TopicInfo, partition: Partition, beforeOffset: nu
   if (beforeOffset <= partition.core.logStartOffset) return
   const behind = partition.groups.behind(topic.id, Math.min(beforeOffset, partition.core.highWatermark))
   if (behind.length === 0) return
-  const groups = behind.map(({ group, records }) => `${group} (${records} records)`).join(', ')
+  const groups = behind
+    .map(({ group, records }) => `${group} (${records} ${records === 1 ? 'record' : 'records'})`)
+    .join(', ')
   const message = `${topic.name}/${partition.partition}: consumer groups have not processed these records: ${groups}. Use force to trim anyway`
   throw new MillraceError('GROUP_BEHIND', message, { details: { groups: behind.map(({ group }) => group).join(',') } })
 }
