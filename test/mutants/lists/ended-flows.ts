@@ -35,7 +35,7 @@ export const ENDED_FLOWS: readonly Mutant[] = [
   mutant(
     'new-flow-counts-old-jobs',
     'a flow begins while partitions track the ended one with its id',
-    { file: `${RESULTS}/state/flow-table.ts`, from: 'this.isClosing(id) && mayRestart(', to: 'false && mayRestart(' },
+    { file: `${RESULTS}/state/flow-table.ts`, from: 'return this.isClosing(id) &&', to: 'return false &&' },
     'flow begins a new one',
   ),
 ]
