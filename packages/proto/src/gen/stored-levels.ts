@@ -547,7 +547,6 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     waiting_flows: 16,
     finished_flows: 16,
     waiting_ids: 21,
-    last_record_number: 23,
   },
   'millrace.v1alpha1.JobsRow': {
     jobs: 12,

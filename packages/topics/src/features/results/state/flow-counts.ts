@@ -103,7 +103,7 @@ function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
     groups.set(before.group, { ...now, counts: { ...counts, parked } })
   }
   const appended = known !== undefined && known.appended > report.appended ? known.appended : report.appended
-  return { ...report, id: '', appended, groups: [...groups.values()], lastRecordNumber: 0n }
+  return { ...report, id: '', appended, groups: [...groups.values()] }
 }
 
 /**

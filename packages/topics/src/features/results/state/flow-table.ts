@@ -105,11 +105,6 @@ export class FlowTable {
     return this.isClosing(id) && mayRestart(this.stored(id)!, level)
   }
 
-  /** Whether a last record that is a result may take the id from an ended flow, which all partitions have forgotten. */
-  isReplaceable(id: string, level: number): boolean {
-    return this.#ended.all.has(id) && !this.isClosing(id) && mayRestart(this.stored(id)!, level)
-  }
-
   /**
    * The inner flows of a flow.
    * @param outer the outer flow's {@link flowKey}
@@ -151,12 +146,11 @@ export class FlowTable {
     return true
   }
 
-  count({ source, flows }: JobReports, { timestamp, level }: Entry): void {
+  count({ source, flows }: JobReports, { timestamp }: Entry): void {
     for (const report of flows) {
       // Remove any expired flow with this id first: the reported jobs belong to a new flow, and must not revive the old
       // one.
       if (this.get(report.id, timestamp) === undefined) this.#remove(report.id)
-      if (report.lastRecordNumber > 0n && this.isReplaceable(report.id, level)) this.#remove(report.id)
       this.counts.add(source!, report)
     }
   }

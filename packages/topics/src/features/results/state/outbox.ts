@@ -142,15 +142,10 @@ export class Outbox {
     return this.#lastRecords.has(flow)
   }
 
-  /** The item number of the flow's oldest last record that has yet to arrive in its home. */
-  lastRecordNumber(flow: string): number | undefined {
-    const [first] = this.#lastRecords.get(flow) ?? []
-    return first
-  }
-
   /** Whether a last record of the flow with a lower item number has yet to arrive in its home. */
   hasLastRecordBefore(flow: string, number: number): boolean {
-    return (this.lastRecordNumber(flow) ?? number) < number
+    const [first = number] = this.#lastRecords.get(flow) ?? []
+    return first < number
   }
 
   /**

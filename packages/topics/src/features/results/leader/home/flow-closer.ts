@@ -23,7 +23,6 @@ import { wasDeleted } from '../flow-home.ts'
 import type { ResultsTerm } from '../results-term.ts'
 import { SendQueues } from '../send-queues.ts'
 import { awaitedGroups, cancelledGroups, reachesInnerFlows } from './cancel-scope.ts'
-import { LATE_CALL_MS, type ReservedIds } from './reserved-ids.ts'
 
 const RETRY_MS = 250
 /** Interval for polling a partition until its inner flows are cancelled. */
@@ -35,6 +34,11 @@ const IN_TRANSIT_MAX_MS = 10_000
  * to inner flows.
  */
 const REFUSAL_MIN_MS = 5_000
+/**
+ * A flow's id stays reserved this long after the partitions with its jobs have acknowledged its end. A delayed
+ * duplicate of that notification would otherwise hit a new flow with the same id.
+ */
+const LATE_CALL_MS = 5_000
 /** Maximum consumer group names and permission patterns in one `CloseJobs` request. */
 const NAMES_PER_REQUEST = 2_048
 const ALL_REPORTS = BigInt(Number.MAX_SAFE_INTEGER)
@@ -49,7 +53,6 @@ interface Confirmations {
 
 export class FlowCloser {
   readonly #term: ResultsTerm
-  readonly #reserved: ReservedIds
   readonly #sendQueues: SendQueues<JobSource, string>
   /** The flows that are being closed, each with the callers that wait for it. */
   readonly #closing = new Map<string, PromiseWithResolvers<void> | undefined>()
@@ -61,9 +64,8 @@ export class FlowCloser {
   /** By partition, the flows about whose last records in transit it will be asked again. */
   readonly #deferred = new Map<string, { readonly ids: Set<string>; readonly timer: { cancel(): void } }>()
 
-  constructor(term: ResultsTerm, reserved: ReservedIds) {
+  constructor(term: ResultsTerm) {
     this.#term = term
-    this.#reserved = reserved
     this.#sendQueues = new SendQueues(term, (source, due) => this.#send(source, due))
     for (const id of term.tables.flows.counts.table.all.keys()) this.close(id)
   }
@@ -190,7 +192,6 @@ export class FlowCloser {
       }
       if (deferred.size > 0) this.#askLater(source, deferred)
       const ids = confirmed.filter(id => !deferred.has(id))
-      this.#reserved.reserve(ids, term.options.clock.monotonicMs())
       if (ids.some(id => this.#isRestarting(id) || this.#expiresSoon(id))) await term.sleep(LATE_CALL_MS)
       term.assertCurrent()
       if (ids.length > 0)
@@ -250,10 +251,14 @@ export class FlowCloser {
 
   /** The state that a partition keeps for a closed flow whose jobs are not cancelled. */
   #keptOf(id: string, flow: FlowRow, source: JobSource): Partial<Omit<ClosedFlow, '$typeName'>> {
-    const { options } = this.#term
-    if (this.#isRestarting(id)) return { restartsAfter: this.#term.lastTransferFrom(source) }
+    const { tables, options } = this.#term
+    const catalogue = options.machine.state
+    if (this.#isRestarting(id)) {
+      const raftGroup = catalogue.topicById(Number(source.topicId))?.info.partitions[source.partition]?.group
+      return { restartsAfter: tables.sources.get(String(raftGroup))?.number ?? 0n }
+    }
     if (!keepsJobsAt(flow, options.timeMs()) || this.#expiring.has(id)) return {}
-    return { keepsOpen: true, awaitedGroups: awaitedGroups(flow, source, options.machine.state) }
+    return { keepsOpen: true, awaitedGroups: awaitedGroups(flow, source, catalogue) }
   }
 
   #expiresSoon(id: string): boolean {

@@ -31,7 +31,6 @@ import { FlowCloser } from './flow-closer.ts'
 import { FlowEnder } from './flow-ender.ts'
 import { wasCutShort } from './flow-totals.ts'
 import { ReportReceiver } from './report-receiver.ts'
-import { ReservedIds } from './reserved-ids.ts'
 
 /** A waiting flow and the wall-clock time of its last progress: its start, or the append or end of a job. */
 export interface StalledFlow {
@@ -51,9 +50,8 @@ export class FlowLeader {
   constructor(term: ResultsTerm, reporter: JobReporter) {
     this.#reporter = reporter
     this.#term = term
-    const reserved = new ReservedIds(term.options.clock.monotonicMs())
-    this.reports = new ReportReceiver(term, reserved)
-    this.closer = new FlowCloser(term, reserved)
+    this.reports = new ReportReceiver(term)
+    this.closer = new FlowCloser(term)
     this.ender = new FlowEnder(term, this.reports, this.closer)
   }
 

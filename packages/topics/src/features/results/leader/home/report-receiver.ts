@@ -21,7 +21,6 @@ import { RESULT_LIMITS } from '../../state/result-limits.ts'
 import { wasDeleted } from '../flow-home.ts'
 import type { ResultsTerm } from '../results-term.ts'
 import { cancelledGroups } from './cancel-scope.ts'
-import type { ReservedIds } from './reserved-ids.ts'
 
 /**
  * Limit on flows whose job count reports the leader holds only in memory, as it does at older feature levels. Beyond
@@ -31,14 +30,12 @@ const UNSTORED_MAX = 200_000
 
 export class ReportReceiver {
   readonly #term: ResultsTerm
-  readonly #reserved: ReservedIds
   readonly #unstored = new FlowCounts()
   /** Monotonic time at which this leadership began. */
   readonly #sinceMs: number
 
-  constructor(term: ResultsTerm, reserved: ReservedIds) {
+  constructor(term: ResultsTerm) {
     this.#term = term
-    this.#reserved = reserved
     this.#sinceMs = term.options.clock.monotonicMs()
   }
 
@@ -66,34 +63,20 @@ export class ReportReceiver {
     if (!this.#term.storesCounts) return flows.map(report => this.#keep(source, report))
     // Other partitions may be active or away. Only `forgetAbandoned` asks them, so that a dead one delays no report.
     const isAlone = (id: string): boolean => this.sourcesOf(id).every(other => targetKey(other) === targetKey(source))
-    // The partition repeats a report that is not stored, and holds the last record back meanwhile.
-    const nowMs = this.#term.options.clock.monotonicMs()
-    const due = flows.filter(report => !(this.#replaces(source, report) && this.#reserved.has(report.id, nowMs)))
-    const { abandoned = [], active = [] } = Object.groupBy(due, report =>
+    const { abandoned = [], active = [] } = Object.groupBy(flows, report =>
       this.#isOld(report) && this.#isExpiring(report.id) && isAlone(report.id) ? 'abandoned' : 'active',
     )
     const known = active.filter(
       ({ id }) => this.#stateOf(id) !== FlowState.UNSPECIFIED || this.#term.tables.flows.counts.has(id),
     )
     const stored = new Set(this.#hasMemoryFor(active.length - known.length) ? active : known)
-    const logged = [...stored].map(one => (this.#replaces(source, one) ? one : { ...one, lastRecordNumber: 0n }))
-    if (stored.size > 0) await this.#term.propose({ case: 'countJobs', value: { source, flows: logged } })
+    if (stored.size > 0) await this.#term.propose({ case: 'countJobs', value: { source, flows: [...stored] } })
     for (const { id } of stored) this.dropUnstored(id)
     // Delete the stored job counts of flows that were never started and have expired. The reporting partition is about
     // to forget them, and stale counts would block a new flow with the same id indefinitely.
     const ids = abandoned.map(({ id }) => id)
     if (ids.length > 0) await this.#term.propose({ case: 'forgetCounts', value: { sources: [{ source, ids }] } })
     return flows.map(report => (stored.has(report) ? this.#storedAnswer(report.id) : create(JobsAnswerSchema)))
-  }
-
-  /**
-   * Whether the report is about a new flow under the id of an ended one. Storing it removes the ended flow, so that the
-   * last record need not wait. A late report does not count, because its last record has already arrived.
-   */
-  #replaces(source: JobSource, { id, lastRecordNumber }: JobsReport): boolean {
-    const term = this.#term
-    if (lastRecordNumber === 0n || !term.tables.flows.isReplaceable(id, term.replica.level.current)) return false
-    return lastRecordNumber > term.lastTransferFrom(source)
   }
 
   #storedAnswer(id: string): JobsAnswer {
