@@ -102,6 +102,19 @@ test.for(['cancel', 'finish'] as const)('the jobs and inner flows that %s has le
   await expect.poll(() => handled).toEqual(['marker'])
 })
 
+test('the parked job that finish has left can be cancelled', async () => {
+  const { client, topic, schedule, append, rows } = await start()
+  await schedule(1)
+  await append('bad')
+  topic('rows')
+    .consume({ group: 'import' })
+    .run((_, delivery) => delivery.park('no'))
+  await expect.poll(() => client.flows.get(FLOW)).toMatchObject({ after: [{ parked: 1 }] })
+  expect(await client.flows.finish(FLOW)).toMatchObject({ openJobs: 1 })
+  await client.flows.cancel(FLOW, { jobs: true })
+  await expect.poll(rows).toMatchObject({ parked: 0, unsettled: 0 })
+})
+
 test('the jobs of a cancelled flow continue, and their partition forgets the flow after the last one', async () => {
   const { client, topics, schedule, append, work } = await start()
   await schedule(2)
@@ -159,3 +172,33 @@ test.for(['finished', 'cancelled'])(
     await expect.poll(() => released.at(-1)).toEqual(['de', 2])
   },
 )
+
+test('a late notification of the ended flow does not stop the new one with its id', { tags: ['slow'] }, async () => {
+  const { topics, topic } = await start()
+  const { closeJobs } = topics.peers
+  const calls = vi.spyOn(topics.peers, 'closeJobs')
+  topic('files')
+    .consume({ group: 'split' })
+    .run(({ value }, delivery) => {
+      const last = topic('reports').record({ id: FLOW.id, value, after: { group: 'import' } })
+      return delivery.ack({ append: [last, topic('rows').record({ value, partOf: FLOW })] })
+    })
+  topic('rows')
+    .consume({ group: 'import' })
+    .run(() => {})
+  const released: string[] = []
+  topic('reports')
+    .consume({ group: 'mail' })
+    .run(({ value }) => void released.push(value))
+  await topic('files').append({ value: 'first' })
+  await expect.poll(() => released).toEqual(['first'])
+  await topics.results.allSettled()
+  const [late] = calls.mock.calls.find(([request]) => request.topic === 'files')!
+  calls.mockImplementation(async request => {
+    const answer = await closeJobs(request)
+    if (request.closed?.flows.some(({ restartsAfter }) => restartsAfter !== undefined)) await closeJobs(late)
+    return answer
+  })
+  await topic('files').append({ value: 'second' })
+  await expect.poll(() => released).toEqual(['first', 'second'])
+})

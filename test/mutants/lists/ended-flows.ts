@@ -38,4 +38,10 @@ export const ENDED_FLOWS: readonly Mutant[] = [
     { file: `${RESULTS}/state/flow-table.ts`, from: 'return this.isClosing(id) &&', to: 'return false &&' },
     'flow begins a new one',
   ),
+  mutant(
+    'late-close-hits-the-new-flow',
+    'a late notification of an ended flow makes the sender forget the next one',
+    { file: `${RESULTS}/leader/job-closer.ts`, from: '!this.#isOutdated(topic, flow)', to: 'true' },
+    'a late notification',
+  ),
 ]

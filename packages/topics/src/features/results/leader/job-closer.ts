@@ -49,9 +49,10 @@ export class JobCloser {
     if (!options.catalogue.isKnown) throw term.catalogueRefusal
     await bindTopic(term, topic, topicId)
     const { index } = replica.machine.applied
-    if (closed.flows.every(flow => this.#isStored(topic, flow))) await term.confirm()
-    else await term.propose({ case: 'closeJobs', value: closed })
-    for (const flow of closed.flows) this.#noteTracked(topic, flow)
+    const flows = closed.flows.filter(flow => !this.#isOutdated(topic, flow))
+    if (flows.every(flow => this.#isStored(topic, flow))) await term.confirm()
+    else await term.propose({ case: 'closeJobs', value: { ...closed, flows } })
+    for (const flow of flows) this.#noteTracked(topic, flow)
     for (const group of new Set(closed.flows.flatMap(({ cancelGroups }) => cancelGroups))) {
       const jobs = tables.cancelled.byGroup.get(group)
       if (jobs !== undefined) await cancelBegunJobs(term, jobs, group)
@@ -128,6 +129,13 @@ export class JobCloser {
   /** Stops watching for cancelled jobs. Must be called when the leadership ends. */
   end(): void {
     this.#term.tables.cancelled.onAdded = undefined
+  }
+
+  /** Whether the notification is about the ended flow, although the partition already counts for the next one with its id. */
+  #isOutdated(topic: string, { id, restartsAfter, untilTime }: ClosedFlow): boolean {
+    const flow = this.#term.tables.jobs.table.get(flowKey({ topic, id }))
+    const isCancel = untilTime > 0n
+    return flow !== undefined && this.#restarting.has(flow) && restartsAfter === undefined && !isCancel
   }
 
   /** Whether the notification would change nothing. The home repeats some, which must not fill the log. */

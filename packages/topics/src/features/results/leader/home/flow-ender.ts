@@ -15,7 +15,7 @@ import { partitionOfLastRecord } from '../flow-home.ts'
 import type { ResultsTerm } from '../results-term.ts'
 import { type Cancel, partitionsToNotify } from './cancel-scope.ts'
 import type { FlowCloser } from './flow-closer.ts'
-import { FlowTotals, wasCutShort } from './flow-totals.ts'
+import { FlowTotals, hasEndedEarly } from './flow-totals.ts'
 import type { ReportReceiver } from './report-receiver.ts'
 
 const RETRY_MS = 500
@@ -73,7 +73,7 @@ export class FlowEnder {
       ...(isByRights ? this.#cancelOf(id, flow, rights) : { cancels }),
     }
     const leavesJobs = flow !== undefined && end.cancels.length === 0
-    const isEarly = leavesJobs && (!isFinished || wasCutShort({ after: flow.after, counts: end.counts }))
+    const isEarly = leavesJobs && (!isFinished || hasEndedEarly({ after: flow.after, counts: end.counts }))
     await this.#propose([{ ...end, keepsJobs: isEarly && this.#term.keepsJobs }])
   }
 

@@ -232,14 +232,26 @@ export class FlowTotals {
   }
 }
 
+type EndedFlow = Pick<FlowRow, 'after' | 'counts'>
+
+/** Whether a flow has ended before its conditions held. */
+export function hasEndedEarly(flow: EndedFlow): boolean {
+  return totalsAtEnd(flow).some(({ condition, jobs, needed }) => endedFor(condition, jobs) < needed)
+}
+
 /** Whether a flow has ended before its conditions held, while jobs could still run. Parked jobs do not run. */
-export function wasCutShort({ after, counts }: Pick<FlowRow, 'after' | 'counts'>): boolean {
-  const totals = after.map((condition, i) => {
+export function wasCutShort(flow: EndedFlow): boolean {
+  if (!hasEndedEarly(flow)) return false
+  return totalsAtEnd(flow).some(({ jobs, needed }) =>
+    [needed, jobs.appended].some(all => endedOf(jobs) + jobs.parked < all),
+  )
+}
+
+function totalsAtEnd({ after, counts }: EndedFlow): { condition: FlowCondition; jobs: JobCounts; needed: bigint }[] {
+  return after.map((condition, i) => {
     const jobs = counts[i] ?? NO_JOBS
     return { condition, jobs, needed: condition.awaitsAll ? jobs.appended + jobs.missing : condition.done }
   })
-  if (totals.every(({ condition, jobs, needed }) => endedFor(condition, jobs) >= needed)) return false
-  return totals.some(({ jobs, needed }) => [needed, jobs.appended].some(all => endedOf(jobs) + jobs.parked < all))
 }
 
 function endedFor({ countsParked }: FlowCondition, counts: JobCounts): bigint {
