@@ -200,7 +200,34 @@ describe('a seek', () => {
     const seek = () => client.groups.seek('jobs', 'g', { offset: 2 })
     for (const sought of [await seek(), await seek()])
       expect(sought).toEqual([{ partition: 0, from: 1, to: 2, kept: 1 }])
+    expect(await client.groups.seek('jobs', 'g', { offset: 3 })).toEqual([{ partition: 0, from: 1, to: 3, kept: 2 }])
+    expect(await client.groups.seek('jobs', 'g', { offset: 3 }, { skip: true })).toMatchObject([{ skipped: 2 }])
+  })
+
+  test('that corrects one to the start cancels no job that was parked', async () => {
+    const worker = await work()
+    await append('bob 1', 'ann 1', 'ann 2', 'cy 1')
+    await idle()
+    await worker.stop()
+    await client.groups.seek('jobs', 'g', 'earliest')
+    expect(await client.groups.seek('jobs', 'g', { offset: 3 })).toEqual([{ partition: 0, from: 0, to: 3, kept: 3 }])
+  })
+
+  test('to an offset ends a replay in which every job was done before', async () => {
+    const worker = await work()
+    await append('bob 1', 'bob 2', 'bob 3')
+    await idle()
+    await worker.stop()
+    await client.groups.seek('jobs', 'g', { offset: 1 })
     expect(await client.groups.seek('jobs', 'g', { offset: 3 })).toMatchObject([{ skipped: 2 }])
+  })
+
+  test('to a time keeps the jobs of a partition that no worker has seen', async () => {
+    await (await work()).stop()
+    await grow()
+    const job = await jobs.append({ partition: 1, value: 'bob 1' })
+    await client.groups.seek('jobs', 'g', { time: Date.now() + DAY_MS })
+    expect(await client.groups.find('jobs', 'g', job)).toMatchObject({ state: 'ahead' })
   })
 
   test('to a time cancels a backlog only with skip', async () => {

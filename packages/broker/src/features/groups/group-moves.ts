@@ -25,7 +25,7 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
     const { group } = await findGroup(context, request)
     const to = await startOffset(partition, fromWirePosition(request.to))
     const { host } = partition.groups
-    const keepsOpen = !(await skipsRecords(partition, group, request, to))
+    const keepsOpen = !(await skipsRecords(context, partition, group, request, to))
     const from = cursorOf(group, partition)
     const state = host.state(group.id)
     const unsettled = state?.unsettledBelow(to) ?? Math.max(0, to - from)
@@ -46,14 +46,18 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
 
 /** A time does not say which jobs lie before it, so it skips none of a workers' group. Kafka's consumers have only a position. */
 async function skipsRecords(
-  { groups: { host } }: Partition,
+  { topics }: BrokerContext,
+  { groups: { host }, topic, partition }: Partition,
   group: ConsumerGroupInfo,
   request: SeekGroupRequest,
   offset: number,
 ): Promise<boolean> {
   const state = host.state(group.id)
   const position = request.to?.position.case
-  if (request.skip || position === 'latest' || state === undefined || !host.keepsParked) return true
+  if (request.skip || position === 'latest' || !host.keepsParked) return true
+  // The workers of a group that has begun may never have seen an added partition.
+  const wasAdded = (topics.consumers.placesOf(topic)?.countBefore(partition) ?? 0) > 0
+  if (state === undefined) return !(position === 'time' && wasAdded)
   if (position === 'time' && !state.kafka.hasCommitted) return false
   return await host.hasBacklogBefore(group, state, offset)
 }

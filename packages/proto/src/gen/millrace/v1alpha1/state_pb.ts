@@ -2385,7 +2385,7 @@ export type ConsumerGroupCheckpoint = Message<"millrace.v1alpha1.ConsumerGroupCh
   paused: StoredKeyPause[];
 
   /**
-   * The position of the last seek, if that has kept the unsettled records before it.
+   * The log's end at the last seek that reopened records while others were unsettled. Only `skip` cancels those below.
    *
    * @generated from field: uint64 kept_below = 16;
    */

@@ -43,8 +43,8 @@ async function hasUnreached(
 ): Promise<boolean> {
   const heldUp = heldUpHashes(state)
   if (order === 'partition' && heldUp.size > 0) return false
-  // A seek forgets which later records the group has passed. Its repetition must keep the same records.
-  let from = Math.max(state.past.end, state.keptBelow, replica.logStartOffset)
+  if (isCatchingUp(state)) return false
+  let from = Math.max(state.past.end, replica.logStartOffset)
   // The limit bounds the time of the call.
   const end = Math.min(offset, from + CONSUMER_LIMITS.offsetsAheadMax)
   while (from < end) {
@@ -59,6 +59,16 @@ async function hasUnreached(
     from = Math.max(batch.end, from + 1)
   }
   return false
+}
+
+/**
+ * Whether the group has yet to catch up after a seek back. The repetition or correction of that seek would take the jobs
+ * that were unfinished before it for a backlog.
+ */
+function isCatchingUp(state: ConsumerGroupState): boolean {
+  const { keptBelow, listed } = state
+  const parked = [...listed].filter(([offset, { dueMs }]) => offset < keptBelow && dueMs === undefined)
+  return state.unsettledBelow(keptBelow) > parked.length
 }
 
 /** The hashes of the keys that wait for a retry or behind a parked record. */

@@ -49,6 +49,10 @@ export class PausedKeys {
   }
 
   /** Whether any paused key has this hash. */
+  get({ digest }: Pick<KeyId, 'digest'>): PausedKey | undefined {
+    return this.#maps?.byDigest.get(digest)
+  }
+
   hasHash(hash: number): boolean {
     return this.size > 0 && this.#maps!.countOfHash.has(hash)
   }
