@@ -94,17 +94,30 @@ describe('without order', () => {
     test('but does not undo a resume that it crosses', async () => {
       const receipts = await takeBoth()
       const resumed = Promise.withResolvers<void>()
-      const { setPaused } = ConsumerHost.prototype
-      using calls = vi.spyOn(ConsumerHost.prototype, 'setPaused')
-      calls.mockImplementation(async function (this: ConsumerHost, group, keys, isPaused) {
-        if (isPaused) await resumed.promise
-        return await setPaused.call(this, group, keys, isPaused).finally(resumed.resolve)
+      const { adoptPause } = ConsumerHost.prototype
+      using calls = vi.spyOn(ConsumerHost.prototype, 'adoptPause')
+      calls.mockImplementation(async function (this: ConsumerHost, ...args) {
+        await resumed.promise
+        return await adoptPause.apply(this, args)
       })
       const settled = http('POST', 'settle', { pauseKey: [receipts[pausing]] })
       await expect.poll(() => calls).toHaveBeenCalled()
       await client.groups.resume('jobs', 'g', { key: KEY })
+      resumed.resolve()
+      await Promise.allSettled(calls.mock.results.map(({ value }) => value))
       await settled
       expect(await pausedKeys()).toEqual([0, 0])
+    })
+
+    test('and a resume runs the pausing job once', async () => {
+      const receipts = await takeBoth()
+      let runs = 0
+      await http('POST', 'settle', { pauseKey: [receipts[pausing]], ack: [receipts[other]] })
+      await work(delivery => ++runs && delivery.pauseKey())
+      await client.groups.resume('jobs', 'g', { key: KEY })
+      await expect.poll(() => runs).toBeGreaterThan(0)
+      await idle()
+      expect(runs).toBe(1)
     })
 
     test('from a caller of take', async () => {

@@ -63,7 +63,7 @@ export const PARKED_KEYS: readonly Mutant[] = [
   mutant(
     'repeated-seek-skips',
     'the records that a seek has kept count as a backlog for the next one',
-    { file: `${GROUPS}/reads/backlog.ts`, from: ' state.keptBelow,', to: '' },
+    { file: `${GROUPS}/reads/backlog.ts`, from: 'if (isCatchingUp(state)) return false', to: '' },
     [CONTRACT, 'keeps the same records when it is repeated'],
   ),
   mutant(
@@ -71,5 +71,11 @@ export const PARKED_KEYS: readonly Mutant[] = [
     'an unordered group opens in an added partition without its paused keys',
     { file: `${GROUPS}/leader/inherited-pauses.ts`, from: '[...byDigest.values()]', to: '[]' },
     [CONTRACT, 'holds in added partitions without order'],
+  ),
+  mutant(
+    'sent-pause-undoes-a-resume',
+    'a partition adopts a pause that is older than its resume',
+    { file: `${GROUPS}/leader/recent-resumes.ts`, from: 'pause.sinceMs <= resumedMs', to: 'false' },
+    ['test/contracts/keys/stopped-moved-keys.test.ts', 'does not undo a resume'],
   ),
 ]

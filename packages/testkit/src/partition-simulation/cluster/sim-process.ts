@@ -188,7 +188,7 @@ export class SimProcess {
       pausedKeys: ({ id }, partition) =>
         peers.callLeader(partition, async to => [...(to.consumers.state(id)?.paused.all() ?? [])]),
       pauseKey: async (group, partition, key) => {
-        await peers.callLeader(partition, to => to.consumers.setPaused(group, [key], true))
+        await peers.callLeader(partition, to => to.consumers.adoptPause(group, key))
       },
       transfer: async request => {
         if (world.hasFaults && world.random.chance(SLOW_TRANSFERS_SHARE))

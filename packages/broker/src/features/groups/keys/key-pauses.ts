@@ -22,7 +22,7 @@ import { assertKeyCalls } from './record-keys.ts'
 type Calls = typeof GroupService.method
 
 const PAGE = { size: 1_000, timeoutMs: 5_000 }
-/** A resume waits for a pause that is being sent, and the SDK three seconds for the resume. */
+/** A settlement over HTTP waits for the pause that it has caused. */
 const SEND_TIMEOUT_MS = 2_000
 const HASH_DIGITS = 8
 const ID = new RegExp(`^[0-9a-f]{${HASH_DIGITS + 2 * DIGEST_BYTES}}$`)
@@ -55,9 +55,9 @@ export async function sendPause(
   context: BrokerContext,
   group: ConsumerGroupInfo,
   partition: number,
-  key: KeyId,
+  key: PausedKey,
 ): Promise<void> {
-  const request = { ...namesOf(context, group), partition, id: formatKeyId(key) }
+  const request = { ...namesOf(context, group), partition, id: formatKeyId(key), pausedTime: BigInt(key.sinceMs) }
   await context.call(GroupService.method.pauseKey, request, { deadline: performance.now() + SEND_TIMEOUT_MS })
 }
 
@@ -81,15 +81,9 @@ export function pauseKey(): Row<Calls['pauseKey']> {
 /** @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED */
 export function resumeKey(): Row<Calls['resumeKey']> {
   const row = onPartitionLeaders(GroupService.method.resumeKey, resumeInPartitions)
-  const run: typeof row.run = async (context, request, call) => {
+  const run: typeof row.run = (context, request, call) => {
     const resume = () => row.run(context, request, call)
-    if (call.forwarded) return await resume()
-    const first = await inAllPartitions(context, request, resume)
-    const { topic, group } = await findGroup(context, request)
-    if (group.order !== 'none' || context.topics.consumers.placesOf(topic.name) === undefined) return first
-    // A partition may have sent its pause to one that had resumed the key already. All such pauses have arrived by now.
-    const second = await resume()
-    return { changed: first.changed || second.changed === true }
+    return call.forwarded ? resume() : inAllPartitions(context, request, resume)
   }
   return { ...row, run }
 }
@@ -127,10 +121,14 @@ const pauseInPartitions: PartitionMethod<Calls['pauseKey']> = {
   handle: async (context, { groups: { host } }, request) => {
     const { group } = await findGroup(context, request)
     const key = namedKey(request)
-    if (!request.dryRun) return { changed: await host.setPaused(group, [key], true) }
-    const refusal = host.pauseRefusal(group, key)
-    if (refusal !== undefined) throw refusal
-    return {}
+    const { dryRun, pausedTime } = request
+    if (dryRun) {
+      const refusal = host.pauseRefusal(group, key)
+      if (refusal !== undefined) throw refusal
+      return {}
+    }
+    if (pausedTime === undefined) return { changed: await host.setPaused(group, [key], true) }
+    return { changed: await host.adoptPause(group, { ...key, sinceMs: Number(pausedTime) }) }
   },
   join: answers => ({ changed: answers.some(({ changed }) => changed) }),
 }

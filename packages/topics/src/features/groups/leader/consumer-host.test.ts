@@ -713,17 +713,12 @@ describe('the pause of a moved key without order', () => {
     expect(pauseKey).toHaveBeenCalledTimes(2)
   })
 
-  test('delays a resume while it is in flight, and is not sent after it', async () => {
-    const sent = Promise.withResolvers<void>()
-    pauseKey.mockReturnValueOnce(sent.promise)
+  test('is not sent again after a resume', async () => {
+    pauseKey.mockRejectedValueOnce(new Error('no leader'))
     await pause()
-    const resumed = vi.fn()
-    void host.setPaused(unordered, [key], false).then(resumed)
-    await settle()
-    expect(resumed).not.toHaveBeenCalled()
-    sent.reject(new Error('no leader'))
+    void host.setPaused(unordered, [key], false)
     await pass(5_000)
-    expect([resumed.mock.calls, pauseKey.mock.calls.length, logged.splice(0).length]).toEqual([[[true]], 1, 1])
+    expect([pauseKey.mock.calls.length, logged.splice(0).length]).toEqual([1, 1])
   })
 })
 

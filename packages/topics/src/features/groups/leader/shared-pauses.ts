@@ -3,14 +3,14 @@
  * none: its moved keys ask their other partitions before each hand-out.
  *
  * What was sent is not stored, so each new leader sends the pauses of all moved keys again. A pause is sent only while it
- * holds here, and a resume waits for those in flight.
+ * holds here. The receiver's `RecentResumes` refuses one that arrives after a resume.
  */
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import type { PartitionHistory } from '../../../placement/partition-history.ts'
 import type { GroupPeers, GroupsReplica } from '../reads/groups-replica.ts'
 import type { GroupChange } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
-import type { KeyId } from '../tables/paused-keys.ts'
+import type { KeyId, PausedKey } from '../tables/paused-keys.ts'
 import type { ActiveGroup } from './active-group.ts'
 
 const KEYS_IN_FLIGHT_MAX = 64
@@ -91,9 +91,9 @@ export class SharedPauses {
   async #attempt(group: ActiveGroup, sender: Sender): Promise<void> {
     const { partition, name, group: raftGroup } = this.#replica
     const { clock, places, pauseKey, log } = this.#options
-    const keys = sender.unsent.splice(-KEYS_IN_FLIGHT_MAX).filter(key => group.leader?.state.paused.has(key))
+    const keys = sender.unsent.splice(-KEYS_IN_FLIGHT_MAX).flatMap(key => group.leader?.state.paused.get(key) ?? [])
     const failed = new Map<KeyId, Error>()
-    const sendTo = (other: number, key: KeyId): Promise<unknown> =>
+    const sendTo = (other: number, key: PausedKey): Promise<unknown> =>
       pauseKey(group.info, other, key).catch(error => failed.set(key, error))
     const othersOf = ({ hash }: KeyId): readonly number[] => places()?.others(hash, partition) ?? []
     await Promise.all(keys.flatMap(key => othersOf(key).map(other => sendTo(other, key))))

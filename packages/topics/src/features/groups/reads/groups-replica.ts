@@ -9,7 +9,7 @@ import type { KeyAnswer, KeyQuery } from '../dispatch/moved-keys.ts'
 import type { JobsInTransit } from '../state/jobs-in-transit.ts'
 import type { ErasedKeys, LettersInTransit } from '../state/letters-in-transit.ts'
 import type { PartitionConsumers } from '../state/partition-consumers.ts'
-import type { KeyId, PausedKey } from '../tables/paused-keys.ts'
+import type { PausedKey } from '../tables/paused-keys.ts'
 
 type Names = 'topic' | 'partition' | 'group' | 'name'
 type Leadership = 'handle' | 'leading' | 'level'
@@ -49,6 +49,6 @@ export interface GroupPeers {
   openKeys(group: ConsumerGroupInfo, question: KeyQuery): Promise<KeyAnswer>
   /** Asks another partition for the keys that are paused there. */
   pausedKeys(group: ConsumerGroupInfo, partition: number): Promise<readonly PausedKey[]>
-  /** Pauses a key in another partition. Served by `ConsumerHost.setPaused`. */
-  pauseKey(group: ConsumerGroupInfo, partition: number, key: KeyId): Promise<void>
+  /** Pauses a key in another partition. Served by `ConsumerHost.adoptPause`. */
+  pauseKey(group: ConsumerGroupInfo, partition: number, key: PausedKey): Promise<void>
 }
