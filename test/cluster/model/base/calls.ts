@@ -82,6 +82,8 @@ export interface Operations<Offset> {
     /** The time limit of handlers, and of the client's close. Handlers ignore both. */
     readonly timeoutMs?: number | undefined
     readonly closeTimeoutMs?: number | undefined
+    /** Whether all its handlers are slow, and it exits as soon as one with a key has begun. */
+    readonly exitsWhenBusy?: boolean
   }
   cancelJob: InGroup & InPartition & { readonly offset: Offset }
   seek: InGroup & InPartition & { readonly offset: Offset }

@@ -28,6 +28,8 @@ interface Shift {
   readonly handlings: Handling[]
   /** Fires when the worker has to end in order. */
   readonly over: AbortSignal
+  /** Makes the worker exit now. */
+  readonly end: () => void
 }
 
 export async function work(
@@ -41,7 +43,7 @@ export async function work(
   const worker = world.spawn(world.host(WORKERS_HOST), process.env)
   const over = new AbortController()
   const ended = Promise.withResolvers<unknown>()
-  const shift: Shift = { scene, request, id: call.id, handlings: [], over: over.signal }
+  const shift: Shift = { scene, request, id: call.id, handlings: [], over: over.signal, end: () => end() }
   const kill = (): void => {
     worker.end()
     for (const handling of shift.handlings) handling.endedMs = Math.min(handling.endedMs, recorder.nowMs)
@@ -66,20 +68,20 @@ export async function work(
 
 /** Runs a handler up to its ending, which depends only on the seed, the worker, the record and its attempt. */
 async function handle(
-  { scene, request, id, handlings }: Shift,
+  { scene, request, id, handlings, end }: Shift,
   record: SeenRecord,
   fence: number,
   leaseMs?: number,
 ): Promise<Handling> {
   const { recorder, plan } = scene
-  const { topic, group, endings, handlerMsMax } = request
+  const { topic, group, endings, handlerMsMax, exitsWhenBusy = false } = request
   const job = `${record.partition}/${record.offset}`
   const runs = handlings.filter(
     other => other.record.partition === record.partition && other.record.offset === record.offset,
   )
   const random = new RandomStream(plan.seed, `job ${id} ${job} ${runs.length}`)
   // Most handlers are quick, so that slow ones run without a backlog behind them.
-  const runMs = random.int(random.chance(SLOW) ? handlerMsMax : handlerMsMax / 30)
+  const runMs = random.int(random.chance(SLOW) || exitsWhenBusy ? handlerMsMax : handlerMsMax / 30)
   const never = Number.POSITIVE_INFINITY
   const handling: Handling = {
     worker: id,
@@ -98,6 +100,7 @@ async function handle(
   recorder.world.log(`worker ${id} begins ${job} of ${topic}, with the key ${record.key} and the fence ${fence}`)
   if (runMs > RACED_MS && record.key !== null)
     setTimeout(() => scene.branches.noteWait(SLOW_HANDLER), random.int(runMs - RACED_MS))
+  if (exitsWhenBusy && record.key !== null) end()
   await sleep(runMs)
   handling.endedMs = recorder.nowMs
   const ending = random.pick(endings)

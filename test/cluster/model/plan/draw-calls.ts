@@ -85,6 +85,7 @@ export function drawCalls(
     atMs = random.chance(0.5) ? atMs + random.int(10) : random.int(durationMs)
     list.add(random.pick(weighted), { atMs })
   }
+  if (ops.includes('work')) for (const topic of Object.keys(setting.topics)) list.addDeploy(topic)
   return list.calls.toSorted((a, b) => a.atMs - b.atMs)
 }
 
@@ -145,6 +146,26 @@ class CallList {
         this.#push({ ...start, caller: other, operation: observer, after })
     }
     return id
+  }
+
+  /** May add an SDK worker that closes in the middle of a job, beside the topic's first worker. */
+  addDeploy(topic: string): void {
+    const { groups, callers } = this.#setting
+    const caller = callers.findIndex(({ way }) => way === 'sdk')
+    if (caller === -1 || this.#random.chance(0.5)) return
+    const operation: Operation<Back> = {
+      op: 'work',
+      topic,
+      group: Object.keys(groups)[0]!,
+      forMs: this.#workload.durationMs,
+      concurrency: 4,
+      handlerMsMax: 3_000,
+      endings: ['return'],
+      exit: 'close',
+      closeTimeoutMs: 20,
+      exitsWhenBusy: true,
+    }
+    this.#push({ atMs: 0, caller, operation })
   }
 
   #callerFor(op: DrawnOp, needsKeys = false): number | undefined {
