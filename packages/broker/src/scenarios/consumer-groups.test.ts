@@ -168,8 +168,10 @@ test('records that wait, that are parked and that somebody has are listed in pag
   await Promise.all([cluster.stop(2), cluster.stop(3)])
   const get = (path: string): Promise<unknown> => call(0, `/jobs/groups/billing${path}`, undefined, 'GET')
   await expect.poll(() => get('/records?partial=true'), { timeout: 20_000 }).toMatchObject({ nodesMissing: [2, 3] })
-  for (const path of ['', '/records'])
-    expect(await get(path)).toMatchObject({ status: 503, error: { code: 'NO_LEADER' } })
+  const noLeader = { status: 503, error: { code: 'NO_LEADER' } }
+  expect(await get('/records')).toMatchObject(noLeader)
+  // The stopped nodes may have left all partitions to node 1, which describes them until it steps down.
+  await expect.poll(() => get(''), { timeout: 20_000 }).toMatchObject(noLeader)
   expect(await get('?partial=true')).toMatchObject({
     partitions: expect.arrayContaining([expect.objectContaining({ leaderNode: 0 })]),
   })
