@@ -138,11 +138,16 @@ async function consume(shift: Shift, caller: CallerPlan): Promise<void> {
     },
     { concurrency, timeoutMs, onFailure: () => undefined },
   )
-  over.addEventListener('abort', () => void (exit === 'close' ? client.close() : worker.stop()))
+  over.addEventListener('abort', () => void (exit === 'close' ? client.close() : worker.stop().catch(allowUnconfirmed)))
   await worker.finished.finally(() => client.close())
   // The process outlives its handlers, and has time to return their records.
   const lastMs = Math.max(...shift.handlings.map(({ dueMs }) => dueMs))
   if (lastMs > scene.recorder.nowMs) await sleep(lastMs - scene.recorder.nowMs + RETRY_MS)
+}
+
+/** `stop()` rejects if it cannot confirm its settlements in time. The history records them as unconfirmed. */
+function allowUnconfirmed(error: unknown): void {
+  if (!(error instanceof MillraceError && error.code === 'CANCELLED' && error.outcome === 'unknown')) throw error
 }
 
 function noteSettled({ scene: { recorder }, id }: Shift, handling: Handling, isLost: boolean): void {
