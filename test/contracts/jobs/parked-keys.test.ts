@@ -246,26 +246,29 @@ describe('a seek', () => {
     expect(await client.groups.find('jobs', 'g', { partition: 0, offset: 1 })).toMatchObject({ outcome: 'cancelled' })
   })
 
-  test('keeps a key locked until the handler that it has interrupted ends', async () => {
-    const gate = Promise.withResolvers<void>()
-    const started: string[] = []
-    const worker = jobs.consume({ group: 'g' }).run(
-      async ({ value }) => {
-        if (started.push(value) === 1) await gate.promise
-        done.push(value)
-      },
-      { concurrency: 4 },
-    )
-    await worker.ready
-    await append('ann 1', 'ann 2')
-    await expect.poll(() => started).toEqual(['ann 1'])
-    await client.groups.seek('jobs', 'g', 'earliest')
-    await append('bob 1')
-    await expect.poll(() => done).toContain('bob 1')
-    gate.resolve()
-    await idle()
-    expect(done).toEqual(['bob 1', 'ann 1', 'ann 1', 'ann 2'])
-  })
+  test.for([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)(
+    'keeps a key locked until the handler that it has interrupted ends, with %j',
+    async options => {
+      const gate = Promise.withResolvers<void>()
+      const started: string[] = []
+      const worker = jobs.consume({ group: 'g', ...options }).run(
+        async ({ value }) => {
+          if (started.push(value) === 1) await gate.promise
+          done.push(value)
+        },
+        { concurrency: 4 },
+      )
+      await worker.ready
+      await append('ann 1', 'ann 2')
+      await expect.poll(() => started).toEqual(['ann 1'])
+      await client.groups.seek('jobs', 'g', 'earliest')
+      await append('bob 1')
+      await expect.poll(() => done).toContain('bob 1')
+      gate.resolve()
+      await idle()
+      expect(done).toEqual(['bob 1', 'ann 1', 'ann 1', 'ann 2'])
+    },
+  )
 
   test.for(['latest', { offset: 4 }] as const)('to %j skips a backlog, but no parked job', async to => {
     const worker = await work()

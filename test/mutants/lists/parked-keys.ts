@@ -49,10 +49,16 @@ export const PARKED_KEYS: readonly Mutant[] = [
     'a seek lets a key go on while its handler still runs',
     {
       file: `${GROUPS}/changes/cancel-locks.ts`,
-      from: 'if (mayBlockKeys !== true) return {}',
-      to: 'if (mayBlockKeys) return {}',
+      from: 'settings.mayBlockKeys === true ?',
+      to: 'false ?',
     },
     [CONTRACT, 'keeps a key locked until the handler that it has interrupted ends'],
+  ),
+  mutant(
+    'seek-doubles-a-running-job',
+    'a job that a seek repeats runs beside its interrupted handler',
+    { file: `${GROUPS}/dispatch/hand-out-rules.ts`, from: 'earlierRun(candidate, parts) ??', to: '' },
+    [`${GROUPS}/changes/cancel-locks.test.ts`, 'waits for its handler although'],
   ),
   mutant(
     'seek-back-skips-blocked-jobs',

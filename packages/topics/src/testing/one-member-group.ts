@@ -32,6 +32,8 @@ export class OneMemberGroup {
   readonly control: Set<number> = new Set()
   /** The digest of each record's key, for tests of stopped keys. */
   digests: readonly (string | undefined)[] = []
+  /** The feature level of the entries. */
+  level = 0
   #nowMs = 0
   #fence = 0
 
@@ -98,6 +100,7 @@ export class OneMemberGroup {
       }
       const at: ChangePosition = {
         index: 1,
+        level: this.level,
         timeMs: this.#nowMs,
         logStartOffset: 0,
         nextOffset: keys.length,

@@ -85,7 +85,7 @@ describe.each([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)
     expect(group.take()).toEqual([1])
   })
 
-  test('a seek frees the key', () => {
+  test('below feature level 23 a seek frees the key', () => {
     const group = groupAfterCancel()
     group.leader.exclusive.seek(0)
     expect(group.take(1)).toEqual([0])
@@ -101,6 +101,39 @@ describe.each([{ order: 'key' }, { order: 'none', keyConcurrency: 1 }] as const)
     const { state } = groupAfterCancel()
     const { groups } = decodeConsumers([encodeGroup(1, state.snapshot())])
     expect([...new ConsumerGroupState(groups[0]![1]).lockedByCancel]).toEqual([[0, state.lockedByCancel.get(0)]])
+  })
+})
+
+describe('after a seek in a group with keyConcurrency', () => {
+  function groupAfterSeek(keyConcurrency: number, offset: number): OneMemberGroup {
+    const group = new OneMemberGroup({ keyConcurrency, locksCancelled: true, mayBlockKeys: true }, [
+      KEY,
+      KEY,
+      OTHER_KEY,
+    ])
+    group.level = 23
+    expect(group.take(1)).toEqual([0])
+    group.leader.exclusive.seek(offset)
+    return group
+  }
+
+  test.for([0, 1])('to offset %i, the interrupted handler keeps its place, also under a new leader', offset => {
+    const group = groupAfterSeek(1, offset)
+    expect(group.take()).toEqual([2])
+    group.elect()
+    expect(group.take()).toEqual([])
+    group.leader.settlements.settle(MEMBER, RETURNED)
+    expect(group.take()).toEqual([offset])
+  })
+
+  test.for([2, 0])('the interrupted record waits for its handler although the limit is %i', keyConcurrency => {
+    const group = groupAfterSeek(2, 0)
+    group.take(0)
+    group.alter({ keyConcurrency })
+    const meanwhile = group.take()
+    expect(meanwhile).not.toContain(0)
+    group.leader.settlements.settle(MEMBER, RETURNED)
+    expect([...meanwhile, ...group.take()].sort()).toEqual([0, 1, 2])
   })
 })
 

@@ -44,23 +44,25 @@ export class CancelLocks {
     for (const offset of offsets) if (this.#state.lockedByCancel.get(offset)?.fence === fence) this.end(offset)
   }
 
-  /** Selects the cancelled records that a member holds, and behind which other records of their keys would wait. */
+  /** Selects the cancelled records that keep their keys. */
   toKeep(cancels: readonly Cancellation[], settings: PartitionSettings): Pick<GroupChange, 'keepsLocked'> {
-    const { locksCancelled, keyConcurrency = 0 } = settings
     const sent = new Set(cancels.flatMap(({ offset, isUnsent }) => (isUnsent === true ? [] : offset)))
-    if (locksCancelled !== true || sent.size === 0) return {}
-    return this.#held((offset, lock) => sent.has(offset) && (keyConcurrency > 0 || lock !== NO_LOCK))
+    if (settings.locksCancelled !== true || sent.size === 0) return {}
+    return this.#holdingKeys(settings, offset => sent.has(offset))
   }
 
-  /** Selects the records of an ordered group that a seek takes from their members. */
-  toKeepAtSeek({ mayBlockKeys }: PartitionSettings): Pick<GroupChange, 'keepsLocked'> {
-    if (mayBlockKeys !== true) return {}
-    return this.#held((_, lock) => lock !== NO_LOCK)
+  /** Selects the records that keep their keys when a seek takes them from their members. */
+  toKeepAtSeek(settings: PartitionSettings): Pick<GroupChange, 'keepsLocked'> {
+    return settings.mayBlockKeys === true ? this.#holdingKeys(settings, () => true) : {}
   }
 
-  #held(isKept: (offset: number, lock: number) => boolean): Pick<GroupChange, 'keepsLocked'> {
+  /** The records that a member holds, and behind which other records of their keys would wait. */
+  #holdingKeys(
+    { keyConcurrency = 0 }: PartitionSettings,
+    isTaken: (offset: number) => boolean,
+  ): Pick<GroupChange, 'keepsLocked'> {
     const offsets = [...this.#state.handOuts.values()].flatMap(({ records }) =>
-      records.offsets().filter(offset => isKept(offset, records.lockOf(offset)!)),
+      records.offsets().filter(offset => isTaken(offset) && (keyConcurrency > 0 || records.lockOf(offset) !== NO_LOCK)),
     )
     return offsets.length === 0 ? {} : { keepsLocked: offsets.sort((a, b) => a - b) }
   }

@@ -72,7 +72,7 @@ export interface PlanRound {
 }
 
 export interface RuleParts {
-  readonly state: Pick<ConsumerGroupState, 'listed' | 'paused'>
+  readonly state: Pick<ConsumerGroupState, 'listed' | 'paused' | 'lockedByCancel'>
   readonly holders: Pick<Holders, 'mayQueue' | 'isTrying'>
   readonly stopped: Pick<StoppedKeys, 'allows'>
   readonly behind: Pick<QueuedBehind, 'allows' | 'count'>

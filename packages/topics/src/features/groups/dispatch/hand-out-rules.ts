@@ -13,7 +13,7 @@
  * | `oldestFirst` | An overtaken key is asked again at once, so it must not hide a block above, nor be remembered by a rule below |
  * | `failureShare` | A refusal is remembered and counted as lag, so it must be the real reason |
  * | `movedKey` | The last rule about the key: a refusal queries other partitions, and their permission excludes them from the key |
- * | `openLimit`, `suspects`, `returningKey` | They depend on the member or on this round, so a refused key keeps its place |
+ * | `openLimit`, `earlierRun`, `suspects`, `returningKey` | They depend on the member or on this round, so a refused key keeps its place |
  *
  * A key is checked twice. Without a `taker`, the rules decide whether it joins the ready queue. With one they decide the
  * hand-out, because the queue may be stale. A record without a key is checked only then.
@@ -50,6 +50,7 @@ export function firstRefusal(candidate: Candidate, parts: RuleParts): HandOutRef
     failureShare(candidate, parts) ??
     movedKey(candidate, parts) ??
     openLimit(candidate, parts) ??
+    earlierRun(candidate, parts) ??
     suspects(candidate, parts) ??
     returningKey(candidate)
   )
@@ -136,6 +137,11 @@ function movedKey({ key, offset, isListed }: Candidate, { moved, state }: RulePa
 /** At the limit on open records only listed ones are handed out, since they count already. */
 function openLimit({ taker, isListed }: Candidate, { roomForNew }: RuleParts): HandOutRefusal | undefined {
   return taker === undefined || isListed || roomForNew() > 0 ? undefined : 'notNow'
+}
+
+/** A record that a seek repeats waits for the handler that the seek has interrupted, even if its key has room. */
+function earlierRun({ taker, offset }: Candidate, { state }: RuleParts): HandOutRefusal | undefined {
+  return taker !== undefined && state.lockedByCancel.has(offset) ? 'notNow' : undefined
 }
 
 /** A member gets suspected poison records one at a time, and a streaming member only after the preceding record. */

@@ -20,7 +20,7 @@ interface ShortcutParts {
   readonly ready: Fifo<Ready>
   readonly held: Holdings
   readonly holders: Holders
-  /** Whether the group has per-key limits, or jobs whose results are in transit. */
+  /** Whether the group has per-key limits, jobs whose results are in transit, or interrupted handlers. */
   readonly needsEachRecord: () => boolean
   readonly roomForNew: () => number
 }
