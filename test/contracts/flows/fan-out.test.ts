@@ -200,7 +200,9 @@ test('a result for an unrelated flow counts as a job of the caller, and only its
 test.for(['replaced', 'replaced by schedule', 'of a cancelled flow', 'with another key'])(
   'a last record that is %s counts as cancelled in its outer flow',
   async how => {
-    const { client, topic, last, row, schedule, work } = await start()
+    const { client, topics, topic, last, row, schedule, work } = await start()
+    // The conflict arises after the check of the acknowledgement.
+    vi.spyOn(topics.partition('merges', 0)!.results, 'resultConflict').mockReturnValue(undefined)
     const scheduleInner = (key?: string) =>
       topic('merges').schedule({ id: 'a', key, value: '', after: { group: 'rows', jobs: 1 } })
     if (how === 'of a cancelled flow') await client.flows.cancel(await scheduleInner(), { jobs: true })

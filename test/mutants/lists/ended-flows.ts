@@ -32,6 +32,12 @@ export const ENDED_FLOWS: readonly Mutant[] = [
     { file: `${RESULTS}/leader/unconfirmed-flows.ts`, from: 'nowMs - sinceMs < HOME_WAIT_MS', to: 'false' },
     'that the home has not known',
   ),
+  {
+    name: 'ack-loses-its-last-record',
+    description: 'a job succeeds although its last record is discarded',
+    edits: [{ file: 'broker/features/results/check-results.ts', from: 'await checkFlowId(', to: 'void (' }],
+    test: ['test/contracts/flows/id-conflicts.test.ts', 'a job fails if its flow'],
+  },
   mutant(
     'new-flow-counts-old-jobs',
     'a flow begins while partitions track the ended one with its id',

@@ -1,10 +1,21 @@
 /** Validates the last record of a flow, whether a client schedules it or a job has it among its results. */
 import { create } from '@bufbuild/protobuf'
-import { type FlowCondition, FlowConditionSchema, ScheduleSchema } from '@millrace/proto'
+import {
+  ClosedFlowSchema,
+  type FlowCondition,
+  FlowConditionSchema,
+  FlowService,
+  ScheduleSchema,
+  type StartFlowRequest,
+} from '@millrace/proto'
 import { type FlowName, MillraceError, recordSetFlows, validateGroupName } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
 import type { AppendBatch, TopicInfo } from '@millrace/topics'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+
+/** The worker's later settlements wait for the answer too. */
+const HOME_ANSWER_MS = 500
 
 /**
  * @returns the conditions as they are stored
@@ -42,6 +53,30 @@ export async function checkFlowRules(
   if (partition === undefined) return
   level.assert(ScheduleSchema.field.partition)
   checkPartition(await findTopic(context, topic.name, BigInt(topic.id), partition), partition)
+}
+
+/**
+ * Refuses a job's last record that its flow's home would discard, so that the job fails instead of losing it. Only the
+ * home's leader refuses, because a replica may be stale. It is not asked if this node's replica sees no conflict. A home
+ * that does not answer refuses nothing, since results must outlast the outage of their target.
+ *
+ * @throws MillraceError INVALID_ARGUMENT
+ */
+export async function checkFlowId(
+  context: BrokerContext,
+  last: Pick<StartFlowRequest, 'topic' | 'id' | 'after' | 'recordSet'>,
+): Promise<void> {
+  const { topics } = context
+  // An older home would start the flow.
+  if (!topics.level.allows(ClosedFlowSchema.field.restartsAfter)) return
+  const home = topics.partition(last.topic, topics.results.homeOf(last.topic, last.id))
+  if (home !== undefined && home.results.resultConflict(last.id, last.recordSet) === undefined) return
+  const deadline = performance.now() + HOME_ANSWER_MS
+  try {
+    await context.call(FlowService.method.startFlow, { ...last, checksResult: true }, { deadline })
+  } catch (error) {
+    if (!(error instanceof MillraceError) || error.code === 'INVALID_ARGUMENT') throw error
+  }
 }
 
 /** Copies a flow condition without unknown protobuf fields, which would otherwise be stored. */

@@ -15,7 +15,7 @@ import type { AppendBatch, TopicInfo } from '@millrace/topics'
 import { type BatchParts, checkBatch } from '../../core/append/partition-append.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import { checkFlowRules, checkLastRecord } from './check-last-record.ts'
+import { checkFlowId, checkFlowRules, checkLastRecord } from './check-last-record.ts'
 
 /**
  * @throws MillraceError UNSUPPORTED or CHANGE_IN_PROGRESS while the feature level does not support results and flows
@@ -89,6 +89,7 @@ export class ResultsCheck {
     const id = last.id.toWellFormed()
     const after = await checkLastRecord(context, { topic: topic.name, id, after: last.after }, batch)
     await checkFlowRules(context, topic, after, last.partition)
+    await checkFlowId(context, { topic: topic.name, id, after, recordSet: batch.payload })
     return {
       partition: context.topics.results.homeOf(topic.name, id),
       lastRecord: create(LastRecordSchema, { id, after, partition: last.partition }),

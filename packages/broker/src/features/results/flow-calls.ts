@@ -35,12 +35,16 @@ export const startFlow: PartitionMethod<Calls['startFlow']> = {
     await checkFlowRules(context, split.topic, after, request.lastPartition)
     return split
   },
-  handle: async (_context, partition, request, call) => ({
-    flow: await inTime(
-      partition.results.flows.start({ ...request, partition: request.lastPartition }),
-      cutoffsOf(call),
-    ),
-  }),
+  handle: async (_context, { results }, request, call) => {
+    if (request.checksResult) {
+      const conflict = results.resultConflict(request.id, request.recordSet)
+      if (conflict !== undefined) throw conflict
+      return {}
+    }
+    return {
+      flow: await inTime(results.flows.start({ ...request, partition: request.lastPartition }), cutoffsOf(call)),
+    }
+  },
   join: ([answer]) => answer!,
 }
 

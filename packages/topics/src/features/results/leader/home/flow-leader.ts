@@ -18,7 +18,7 @@ import {
 import { MillraceError } from '@millrace/record'
 import type { EndRequest } from '../../../../memory/memory-account.ts'
 import { flowKey } from '../../state/flow-names.ts'
-import { compareIds, flowBytes, hasOtherKey, keepsJobsAt, outerKeyOf } from '../../state/flow-table.ts'
+import { compareIds, flowBytes, keepsJobsAt, outerKeyOf } from '../../state/flow-table.ts'
 import { hasKey, outerFlowOf } from '../../state/last-record.ts'
 import { RESULT_LIMITS } from '../../state/result-limits.ts'
 import { wasDeleted } from '../flow-home.ts'
@@ -30,6 +30,7 @@ import { mayConsume } from './cancel-scope.ts'
 import { FlowCloser } from './flow-closer.ts'
 import { FlowEnder } from './flow-ender.ts'
 import { wasCutShort } from './flow-totals.ts'
+import { keyConflict } from './id-conflicts.ts'
 import { ReportReceiver } from './report-receiver.ts'
 
 /** A waiting flow and the wall-clock time of its last progress: its start, or the append or end of a job. */
@@ -320,9 +321,9 @@ export class FlowLeader {
   }
 
   #assertKey(id: string, recordSet: Uint8Array): void {
-    if (!this.#term.storesCounts || !hasOtherKey(this.#row(id), recordSet)) return
-    const message = `flow ${id} of ${this.#term.replica.topic} was scheduled with another key; a flow is named by its id alone, so give each flow its own`
-    throw new MillraceError('INVALID_ARGUMENT', message)
+    const { storesCounts, replica } = this.#term
+    const conflict = storesCounts ? keyConflict({ topic: replica.topic, id }, this.#row(id), recordSet) : undefined
+    if (conflict !== undefined) throw conflict
   }
 
   #row(id: string): FlowRow | undefined {
