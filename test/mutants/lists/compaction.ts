@@ -20,6 +20,12 @@ function inRepeatedErasure(name: string, description: string, edit: Mutant['edit
 
 export const COMPACTION: readonly Mutant[] = [
   {
+    name: 'tombstone-uncovers-another-partition',
+    description: 'a tombstone expires, and an older value in another partition is the newest again',
+    edits: [{ file: `${FOLDER}/fold-decision.ts`, from: 'Math.min(expiredBelow, clearedBelow)', to: 'expiredBelow' }],
+    test: ['test/contracts/keys/spread-keys.test.ts', 'hides a value'],
+  },
+  {
     name: 'old-files-are-not-compacted',
     description: 'a fold removes a tombstone, and keeps the older value in its old files',
     simulation,

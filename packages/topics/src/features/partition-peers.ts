@@ -3,7 +3,7 @@
 import type { KeptPeers } from './compaction/replica/compactor.ts'
 import type { GroupPeers } from './groups/reads/groups-replica.ts'
 import type { IdAnswer, IdQuery } from './ids/identified-appends.ts'
-import type { KeyPosition } from './keys/condition-bases.ts'
+import type { KeyPeers } from './keys/key-peers.ts'
 import type { ResultPeers } from './results/leader/results-replica.ts'
 import type { SchedulePeers } from './schedules/leader/schedules-replica.ts'
 
@@ -11,13 +11,7 @@ import type { SchedulePeers } from './schedules/leader/schedules-replica.ts'
  * The broker implements these calls as RPCs, and the simulator with injected faults. Each call rejects within seconds
  * if there is no response, and may be retried.
  */
-export interface PartitionPeers extends GroupPeers, SchedulePeers, ResultPeers, KeptPeers {
+export interface PartitionPeers extends GroupPeers, SchedulePeers, ResultPeers, KeptPeers, KeyPeers {
   /** Looks up record ids in another partition. Served by `PartitionIds.find`. */
   findIds(topic: string, question: IdQuery): Promise<IdAnswer>
-  /** Finds each key's newest record in these partitions. Served by `KeyReads.latest`. */
-  findKeys(
-    topic: string,
-    partitions: readonly number[],
-    keys: readonly Uint8Array[],
-  ): Promise<readonly (KeyPosition | undefined)[]>
 }

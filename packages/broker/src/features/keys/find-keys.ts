@@ -1,4 +1,4 @@
-/** Looks keys up in other partitions, for a leader that is evaluating key conditions. */
+/** Looks keys up in other partitions, for a leader that evaluates key conditions or lets tombstones expire. */
 import { LogService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
@@ -21,7 +21,14 @@ export async function askKeys(
     const deadline = performance.now() + ANSWER_TIMEOUT_MS
     const answer = await context.call(LogService.method.latest, request, { deadline })
     for (const { record, partition } of [answer, ...answer.more])
-      places.push(record && { partition, offset: Number(record.offset) })
+      places.push(
+        record && {
+          partition,
+          offset: Number(record.offset),
+          timestamp: Number(record.timestamp),
+          isTombstone: record.value === undefined,
+        },
+      )
   }
   return places
 }

@@ -9,6 +9,7 @@ import type { SnapshotGuard } from '../../checkpoints/checkpointed-machine.ts'
 import { proposeCommand } from '../../partition/propose-command.ts'
 import type { ClusterTime } from '../../time/cluster-time.ts'
 import type { HashSeed } from '../keys/key-hash.ts'
+import type { KeyPeers } from '../keys/key-peers.ts'
 import type { KeptRequest } from './files/kept-store.ts'
 import { LocalFoldEngine } from './fold/fold-engine.ts'
 import { ThreadFoldEngine } from './fold/fold-thread.ts'
@@ -16,6 +17,7 @@ import { isPurgeDue, nextFold } from './fold-decision.ts'
 import { type FoldRule, foldMessage } from './fold-state.ts'
 import type { CompactedReplica } from './replica/compacted-replica.ts'
 import { Compactor, type CompactorOptions } from './replica/compactor.ts'
+import { TombstoneCheck } from './replica/tombstone-check.ts'
 import { Scrubber } from './scrubber.ts'
 
 /** The node-wide dependencies of compaction. */
@@ -29,9 +31,8 @@ export interface CompactionResources extends Pick<CompactorOptions, 'store' | 'h
   readonly fetchBytesPerSecondMax?: number | undefined
 }
 
-export interface CompactionOptions
-  extends CompactionResources,
-    Pick<CompactorOptions, 'clock' | 'peers' | 'hasSpace' | 'log'> {
+export interface CompactionOptions extends CompactionResources, Pick<CompactorOptions, 'clock' | 'hasSpace' | 'log'> {
+  readonly peers: CompactorOptions['peers'] & KeyPeers
   readonly time: ClusterTime
   readonly intervalMs: number
   /**
@@ -57,6 +58,7 @@ export interface CompactionParts {
 interface OpenReplica extends CompactionParts {
   readonly replica: CompactedReplica
   readonly compactor: Compactor
+  readonly tombstones: TombstoneCheck
 }
 
 /** The kept files of one replica. */
@@ -105,6 +107,8 @@ export class Compaction {
       for (const open of this.#replicas.values()) {
         open.compactor.poll()
         this.#scrubber.offer(open.replica, open.compactor)
+        const others = comparedPartitions(open)
+        if (others.length > 0) open.tombstones.poll(others)
         this.#proposeIfDue(open)
       }
     })
@@ -132,7 +136,8 @@ export class Compaction {
       trimLog: parts.trimLog,
       counters: this.counters,
     })
-    this.#replicas.set(replica.group, { ...parts, replica, compactor })
+    const tombstones = new TombstoneCheck(replica, this.#options)
+    this.#replicas.set(replica.group, { ...parts, replica, compactor, tombstones })
     return compactor
   }
 
@@ -197,12 +202,8 @@ export class Compaction {
     }
   }
 
-  #decide({
-    replica,
-    topic,
-    unreadTombstones,
-    holdsPurge,
-  }: OpenReplica): { readonly kind: FrameKind; readonly rule: FoldRule } | undefined {
+  #decide(open: OpenReplica): { readonly kind: FrameKind; readonly rule: FoldRule } | undefined {
+    const { replica, topic, unreadTombstones, holdsPurge, tombstones } = open
     const { time, seed } = this.#options
     const { erasures } = replica.machine
     const config = replica.leading ? topic()?.config : undefined
@@ -225,6 +226,7 @@ export class Compaction {
       highWatermark,
       erasures,
       unreadTombstones,
+      clearedBelow: comparedPartitions(open).length > 0 ? tombstones.clearedBelow : Number.POSITIVE_INFINITY,
       isFirstFileDamaged,
     }
     if (isPurgeDue(partition, config, time.wallMs()) && !holdsPurge())
@@ -242,4 +244,11 @@ export class Compaction {
     const placed = [...replica.handle.status().configuration.places, ...desired].map(({ node }) => node)
     return [...new Set([replica.leaderNode, ...placed])].filter(node => node !== 0 && node !== this.#options.nodeId)
   }
+}
+
+/** The partitions in which a leader looks for the keys of its tombstones. Only a topic with `keys` can be asked. */
+function comparedPartitions({ replica, topic }: OpenReplica): readonly number[] {
+  const info = replica.leading && replica.usable ? topic() : undefined
+  if (info?.config.keep !== 'latest' || info.config.keys !== true) return []
+  return [...info.partitions.keys()].filter(partition => partition !== replica.partition)
 }

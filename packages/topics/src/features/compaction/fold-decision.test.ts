@@ -18,6 +18,7 @@ const partition = {
   rule: { ...NO_FOLD, end: 2, latestBelow: 2 },
   erasures: { size: 0, purge: create(PurgeRowSchema) },
   unreadTombstones: () => [],
+  clearedBelow: Number.POSITIVE_INFINITY,
   isFirstFileDamaged: false,
   manifest,
   segments,

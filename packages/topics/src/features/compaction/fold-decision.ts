@@ -23,6 +23,8 @@ export interface FoldedPartition {
   /** The number of erased keys, and the last purge. */
   readonly erasures: { readonly size: number; readonly purge: PurgeRow }
   readonly unreadTombstones: (nowMs: number) => readonly { readonly offset: number }[]
+  /** A tombstone from this offset on may hide a value in another partition. */
+  readonly clearedBelow: number
   readonly isFirstFileDamaged: boolean
 }
 
@@ -94,7 +96,7 @@ function dueEnd(partition: FoldedPartition, beforeMs: number): number | undefine
 }
 
 function withAgedTombstones(
-  { rule, manifest, erasures, unreadTombstones }: FoldedPartition,
+  { rule, manifest, erasures, unreadTombstones, clearedBelow }: FoldedPartition,
   { keep, tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback }: Settings,
   nowMs: number,
 ): FoldRule {
@@ -112,6 +114,7 @@ function withAgedTombstones(
   const erasuresBelow = unread.reduce((below, { offset }) => Math.min(below, offset), agedBelow)
   if (keep !== 'latest') return { ...rule, erasuresBelow, erasuresAging }
   const compactedEnd = manifest.files.some(({ tombstones }) => tombstones > 0) ? rule.latestBelow : 0
-  const [tombstonesBelow, aging] = advance(rule.tombstonesBelow, rule.aging, compactedEnd)
+  const [expiredBelow, aging] = advance(rule.tombstonesBelow, rule.aging, compactedEnd)
+  const tombstonesBelow = Math.max(rule.tombstonesBelow, Math.min(expiredBelow, clearedBelow))
   return { ...rule, tombstonesBelow, aging, erasuresBelow, erasuresAging }
 }

@@ -5,7 +5,7 @@ import type { FoldedPartition } from '../fold-decision.ts'
 import type { FoldRule } from '../fold-state.ts'
 import type { KeptView } from './kept-view.ts'
 
-type Names = 'partition' | 'group' | 'name'
+type Names = 'topic' | 'partition' | 'group' | 'name'
 type Leadership = 'handle' | 'leading' | 'leaderNode' | 'level' | 'usable'
 type Records = 'framesFrom' | 'logStartOffset' | 'highWatermark' | 'logBytes'
 
