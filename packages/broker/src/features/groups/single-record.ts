@@ -11,8 +11,8 @@ import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 import { findGroup } from './group-admin.ts'
 import { cursorOf, startOf } from './group-moves.ts'
 import { holdersOf } from './group-view.ts'
-import { askStopped, type StoppedElsewhere } from './keys/open-keys.ts'
-import { addKeys, hasPausedKey, parkedBefore } from './keys/record-keys.ts'
+import { addKeys } from './keys/record-keys.ts'
+import { stopsOf } from './keys/stopped-record.ts'
 import { openRecordAt, openRecordMessage, recordInTransit } from './open-records.ts'
 import { frameOf } from './record-timestamp.ts'
 
@@ -59,17 +59,20 @@ export const findRecord: PartitionMethod<Calls['findRecord']> = {
     const { topic, group } = await findGroup(context, request)
     const offset = Number(request.offset)
     checkThere(partition, offset)
-    const found = await stateOf(partition, group, offset)
+    const found = await stateOf(context, partition, group, offset)
     if (request.timestamp !== 0n && found.place !== RecordPlace.AHEAD)
       await checkSame(partition, offset, Number(request.timestamp))
-    const elsewhere =
-      found.place === RecordPlace.AHEAD ? await askStopped(context, partition, group, offset) : undefined
-    return { ...withCauses(found, elsewhere), topicId: BigInt(topic.id) }
+    return { ...found, topicId: BigInt(topic.id) }
   },
   join: ([answer]) => answer!,
 }
 
-async function stateOf(partition: Partition, group: ConsumerGroupInfo, offset: number): Promise<Found> {
+async function stateOf(
+  context: BrokerContext,
+  partition: Partition,
+  group: ConsumerGroupInfo,
+  offset: number,
+): Promise<Found> {
   const { host } = partition.groups
   if (host.isSettling(group.id, offset)) await commitSettlements(host, group)
   const isAhead = (): boolean => placeOf(offset, partition, group, host.state(group.id)) === RecordPlace.AHEAD
@@ -78,11 +81,10 @@ async function stateOf(partition: Partition, group: ConsumerGroupInfo, offset: n
   // The group settles such a record when it reaches it.
   if (isAhead() && (await isCancelled()) && isAhead())
     return { place: RecordPlace.DONE, outcome: RECORD_OUTCOMES.cancelled }
-  const known = host.state(group.id)
-  const hasPause = known !== undefined && !known.isSettled(offset) && (await hasPausedKey(partition, known, offset))
-  const parked = known?.isFree(offset) === true ? await parkedBefore(partition, group, offset) : undefined
+  const isSettled = (): boolean => host.state(group.id)?.isSettled(offset) === true
+  const stops = isSettled() ? undefined : await stopsOf(context, partition, group, { offset, isAhead: isAhead() })
   const state = host.state(group.id)
-  const paused = hasPause && state?.isSettled(offset) === false
+  const paused = stops?.isPaused === true && !isSettled()
   const job = state?.isSettled(offset) ? host.inTransit(group.id).get(offset) : undefined
   const record = job === undefined ? state && openRecordAt(state, offset) : recordInTransit(offset, job.fence)
   if (record !== undefined) {
@@ -93,22 +95,15 @@ async function stateOf(partition: Partition, group: ConsumerGroupInfo, offset: n
   const place = placeOf(offset, partition, group, state)
   const before = place === RecordPlace.AHEAD ? recordsBefore(offset, partition, group, state) : 0
   const outcome = state?.knownOutcomeOf(offset)
+  const parked = place === RecordPlace.AHEAD ? stops?.parked : undefined
   return {
     place,
     before: BigInt(before),
     paused,
     ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }),
-    ...(place === RecordPlace.AHEAD && parked !== undefined && { behindParked: BigInt(parked) }),
+    ...(parked !== undefined && { behindParked: BigInt(parked.offset) }),
+    ...(parked !== undefined && parked.partition !== partition.partition && { parkedPartition: parked.partition }),
   }
-}
-
-/** Adds the causes for which a record waits in other partitions. A parked record of its own partition takes precedence. */
-function withCauses(found: Found, elsewhere: StoppedElsewhere | undefined): Found {
-  if (elsewhere === undefined) return found
-  const { isPaused, parked } = elsewhere
-  const paused = isPaused || found.paused === true
-  if (parked === undefined || found.behindParked !== undefined) return { ...found, paused }
-  return { ...found, paused, behindParked: BigInt(parked.offset), parkedPartition: parked.partition }
 }
 
 /** Spares a waiting caller the second for which a settlement may be queued. If the commit is slow, the caller asks again. */

@@ -5,22 +5,14 @@
 import { GroupService, type OpenKeysResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import type { Partition } from '@millrace/topics'
-import { type ConsumerGroupInfo, type KeyAnswer, type KeyQuery, keyIdOf } from '@millrace/topics/consumers'
+import type { ConsumerGroupInfo, KeyAnswer, KeyQuery } from '@millrace/topics/consumers'
 import { checkPartition } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../../core/cluster/node-call.ts'
 import { findGroup } from '../group-admin.ts'
+import { stopsHere } from './stopped-record.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
-/** A caller waits for the state of its record meanwhile. */
-const STOPPED_TIMEOUT_MS = 500
-
-/** What stops a moved key in its other partitions. */
-export interface StoppedElsewhere {
-  readonly isPaused: boolean
-  readonly parked: { readonly partition: number; readonly offset: number } | undefined
-}
 
 /** @throws MillraceError UNKNOWN_TOPIC if the topic was deleted; NO_LEADER */
 export async function askOpenKeys(
@@ -35,38 +27,6 @@ export async function askOpenKeys(
   const request = { ...names, partition, keys: [...keys], ...order }
   const response = await context.call(GroupService.method.openKeys, request, { deadline })
   return response.inOrder ? orderedAnswer(response) : olderAnswer(response, question)
-}
-
-/**
- * Asks the other partitions of a record's key, for which an ordered consumer group waits. It waits by the key's hash, so
- * the question has only that. A partition that does not answer counts as stopping nothing.
- *
- * @returns undefined if the key has not moved, or the record cannot be read
- */
-export async function askStopped(
-  context: BrokerContext,
-  local: Partition,
-  group: ConsumerGroupInfo,
-  offset: number,
-): Promise<StoppedElsewhere | undefined> {
-  const places = group.order === 'key' ? context.topics.consumers.placesOf(local.topic) : undefined
-  if (places === undefined) return undefined
-  for await (const [, key] of local.groups.readKeys([offset], true)) {
-    if (key == null) return undefined
-    const { hash } = keyIdOf(key)
-    const request = { topic: local.topic, group: group.name, keys: [hash], onlyStopped: true }
-    const deadline = performance.now() + STOPPED_TIMEOUT_MS
-    const ask = (partition: number): Promise<OpenKeysResponse | undefined> =>
-      context.call(GroupService.method.openKeys, { ...request, partition }, { deadline }).catch(() => undefined)
-    const others = places.others(hash, local.partition)
-    const answers = await Promise.all(others.map(ask))
-    const [parked] = others.flatMap((partition, i) => {
-      const found = answers[i]?.parked
-      return found === undefined ? [] : { partition, offset: Number(found) }
-    })
-    return { isPaused: answers.some(answer => answer?.paused), parked }
-  }
-  return undefined
 }
 
 /** @throws MillraceError UNKNOWN_TOPIC if the topic was deleted */
@@ -86,7 +46,7 @@ export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
   handle: async (context, local, request) => {
     const { group } = await findGroup(context, request)
     const { partition, keys, from, times } = request
-    if (request.onlyStopped) return stoppedHere(local, group, keys)
+    if (request.onlyStopped) return stopsHere(local, group, keys)
     // The querying partition sends the timestamp of each key's next record, and the older record is handed out first.
     // Older nodes omit the timestamps; default to Infinity, so that this partition's records go first.
     const last = Number.POSITIVE_INFINITY
@@ -95,16 +55,6 @@ export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
     return { keys: [...first], later: [...later], over: isOver, inOrder: true, lastFence: BigInt(lastFence) }
   },
   join: ([answer]) => answer!,
-}
-
-function stoppedHere(
-  { groups }: Partition,
-  group: ConsumerGroupInfo,
-  hashes: readonly number[],
-): { paused: boolean; parked?: bigint } {
-  const paused = hashes.some(hash => groups.host.state(group.id)?.paused.hasHash(hash))
-  const [parked] = hashes.flatMap(hash => groups.blocking(group)?.of(hash) ?? [])
-  return parked === undefined ? { paused } : { paused, parked: BigInt(parked) }
 }
 
 function orderedAnswer({ keys, later, over, lastFence }: OpenKeysResponse): KeyAnswer {

@@ -2,7 +2,7 @@
 import { ConsumerGroupChangeSchema, type OpenRecord as OpenRecordMessage } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
-import { type ConsumerGroupInfo, type ConsumerGroupState, keyIdOf, PARTITION_LOCK } from '@millrace/topics/consumers'
+import { type ConsumerGroupInfo, keyIdOf } from '@millrace/topics/consumers'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import type { HandledCall } from '../../../core/cluster/node-call.ts'
 import type { OpenRecord } from '../open-records.ts'
@@ -97,33 +97,4 @@ export async function withKey(
       if (stored != null && Buffer.compare(stored, key) === 0) found.push(candidates.get(offset)!)
   })
   return found
-}
-
-/** Whether the record's key is paused. False if the record cannot be read. */
-export async function hasPausedKey(
-  { groups }: Partition,
-  { paused }: ConsumerGroupState,
-  offset: number,
-): Promise<boolean> {
-  if (paused.size === 0) return false
-  for await (const [, key] of groups.readKeys([offset], true)) if (key != null && paused.has(keyIdOf(key))) return true
-  return false
-}
-
-/** The offset of the parked record that blocks this one. Undefined if there is none, or the record cannot be read. */
-export async function parkedBefore(
-  { groups }: Partition,
-  group: ConsumerGroupInfo,
-  offset: number,
-): Promise<number | undefined> {
-  const blocking = groups.blocking(group)
-  if (blocking === undefined) return undefined
-  const earlierOf = (lock: number): readonly number[] => blocking.of(lock)?.filter(parked => parked < offset) ?? []
-  if (group.order === 'partition') return earlierOf(PARTITION_LOCK)[0]
-  for await (const [, key] of groups.readKeys([offset], true)) {
-    if (key == null) return undefined
-    for await (const [parked, other] of groups.readKeys(earlierOf(keyIdOf(key).hash), true))
-      if (other == null || Buffer.compare(other, key) === 0) return parked
-  }
-  return undefined
 }
