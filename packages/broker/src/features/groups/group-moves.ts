@@ -1,7 +1,7 @@
 /** Moves a consumer group to another position, releases its parked records, and takes records from its members. */
 import type { GroupService, SeekGroupRequest } from '@millrace/proto'
 import type { Partition, TopicInfo } from '@millrace/topics'
-import { type ConsumerGroupInfo, NO_LOCK } from '@millrace/topics/consumers'
+import { type ConsumerGroupInfo, NO_LOCK, parkedOffsets } from '@millrace/topics/consumers'
 import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
@@ -29,7 +29,7 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
     const from = cursorOf(group, partition)
     const state = host.state(group.id)
     const unsettled = state?.unsettledBelow(to) ?? Math.max(0, to - from)
-    const parked = new Set(host.keepsParked ? parkedOffsets(state?.listed ?? new Map()).filter(at => at < to) : [])
+    const parked = new Set(host.keepsParked ? parkedOffsets(state?.listed).filter(at => at < to) : [])
     const kept = keepsOpen ? unsettled : parked.size
     const isSkipped = (offset: number): boolean => !keepsOpen && offset < to && !parked.has(offset)
     const unreadTombstones = partition.erasures.unreadBy(group).filter(isSkipped).length
@@ -68,7 +68,7 @@ export const releaseParked: PartitionMethod<Calls['releaseParked']> = {
   handle: async (context, partition, request) => {
     const { group } = await findGroup(context, request)
     const { host } = partition.groups
-    const parked = parkedOffsets(host.state(group.id)?.listed ?? new Map())
+    const parked = parkedOffsets(host.state(group.id)?.listed)
     const wanted = new Set(request.offsets.map(Number))
     const offsets = wanted.size === 0 ? parked : parked.filter(offset => wanted.has(offset))
     const unread = new Set(request.drop ? partition.erasures.unreadBy(group) : [])
@@ -124,10 +124,6 @@ export function cursorOf(group: ConsumerGroupInfo, partition: Partition): number
   const state = host.state(group.id)
   if (state !== undefined) return state.cursor
   return Math.max(host.position(group.id)?.offset ?? startOf(group, partition), partition.core.logStartOffset)
-}
-
-function parkedOffsets(listed: ReadonlyMap<number, { readonly dueMs: number | undefined }>): readonly number[] {
-  return [...listed].flatMap(([offset, { dueMs }]) => (dueMs === undefined ? [offset] : [])).sort((a, b) => a - b)
 }
 
 /** Splits a request into one for the partition that it names, or one per partition if it names none. */

@@ -5,6 +5,7 @@
 import { MillraceError } from '@millrace/record'
 import type { ConsumerOrder } from '../../../catalogue/group-settings.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { parkedOffsets } from '../state/listed-records.ts'
 import { CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-limits.ts'
 import type { GroupsReplica } from './groups-replica.ts'
 import { keyBatchIn } from './recent-keys.ts'
@@ -67,7 +68,7 @@ async function hasUnreached(
  */
 function isCatchingUp(state: ConsumerGroupState): boolean {
   const { keptBelow, listed } = state
-  const parked = [...listed].filter(([offset, { dueMs }]) => offset < keptBelow && dueMs === undefined)
+  const parked = parkedOffsets(listed).filter(offset => offset < keptBelow)
   return state.unsettledBelow(keptBelow) > parked.length
 }
 

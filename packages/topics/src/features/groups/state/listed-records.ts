@@ -22,6 +22,11 @@ export function lacksLetter({ dueMs, hasLetter }: ListedRecord): boolean {
   return dueMs === undefined && hasLetter !== true
 }
 
+/** In ascending order. */
+export function parkedOffsets(listed: ReadonlyMap<number, ListedRecord> = new Map()): readonly number[] {
+  return [...listed].flatMap(([offset, { dueMs }]) => (dueMs === undefined ? [offset] : [])).sort((a, b) => a - b)
+}
+
 export class ListedRecords {
   readonly blocking: BlockingRecords = new BlockingRecords()
   readonly #records = new Map<number, ListedRecord>()

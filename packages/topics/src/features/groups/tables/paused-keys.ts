@@ -48,11 +48,11 @@ export class PausedKeys {
     return this.#maps?.byDigest.has(digest) === true
   }
 
-  /** Whether any paused key has this hash. */
   get({ digest }: Pick<KeyId, 'digest'>): PausedKey | undefined {
     return this.#maps?.byDigest.get(digest)
   }
 
+  /** Whether any paused key has this hash. */
   hasHash(hash: number): boolean {
     return this.size > 0 && this.#maps!.countOfHash.has(hash)
   }

@@ -234,20 +234,32 @@ export class FlowTotals {
 
 type EndedFlow = Pick<FlowRow, 'after' | 'counts'>
 
+interface TotalAtEnd {
+  readonly condition: FlowCondition
+  readonly jobs: JobCounts
+  readonly needed: bigint
+}
+
 /** Whether a flow has ended before its conditions held. */
 export function hasEndedEarly(flow: EndedFlow): boolean {
-  return totalsAtEnd(flow).some(({ condition, jobs, needed }) => endedFor(condition, jobs) < needed)
+  return totalsAtEnd(flow).some(isUnmet)
 }
 
 /** Whether a flow has ended before its conditions held, while jobs could still run. Parked jobs do not run. */
 export function wasCutShort(flow: EndedFlow): boolean {
-  if (!hasEndedEarly(flow)) return false
-  return totalsAtEnd(flow).some(({ jobs, needed }) =>
-    [needed, jobs.appended].some(all => endedOf(jobs) + jobs.parked < all),
-  )
+  const totals = totalsAtEnd(flow)
+  return totals.some(isUnmet) && totals.some(hasRunnableJobs)
 }
 
-function totalsAtEnd({ after, counts }: EndedFlow): { condition: FlowCondition; jobs: JobCounts; needed: bigint }[] {
+function isUnmet({ condition, jobs, needed }: TotalAtEnd): boolean {
+  return endedFor(condition, jobs) < needed
+}
+
+function hasRunnableJobs({ jobs, needed }: TotalAtEnd): boolean {
+  return [needed, jobs.appended].some(all => endedOf(jobs) + jobs.parked < all)
+}
+
+function totalsAtEnd({ after, counts }: EndedFlow): readonly TotalAtEnd[] {
   return after.map((condition, i) => {
     const jobs = counts[i] ?? NO_JOBS
     return { condition, jobs, needed: condition.awaitsAll ? jobs.appended + jobs.missing : condition.done }
