@@ -3,7 +3,8 @@
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type Topic, text } from '@millrace/client'
 import { afterEach, beforeEach, describe, expect, type MockInstance, test, vi } from 'vitest'
-import { addPartitions } from '../keys/add-partitions.ts'
+import { growJobs } from '../keys/add-partitions.ts'
+import { callGroup } from './group-http.ts'
 
 const DAY_MS = 86_400_000
 
@@ -26,6 +27,7 @@ afterEach(async () => {
 })
 
 const append = (...values: string[]) => jobs.appendMany(values.map(value => ({ key: value.split(' ')[0]!, value })))
+const http = (method: string, path: string, body?: object) => callGroup(broker, method, path, body)
 const idle = () => broker.idle('jobs', 'g')
 const stateAt = async (offset: number) => (await client.groups.find('jobs', 'g', { partition: 0, offset })).state
 
@@ -41,17 +43,9 @@ async function work(options: object = {}) {
   return worker
 }
 
-/** Adds partitions, and continues with a new client, which knows them at once. */
 async function grow() {
-  await addPartitions(client, 'jobs', 4)
-  await client.close()
-  client = connect(broker)
+  client = await growJobs(broker, client, 4)
   jobs = client.topic('jobs', { value: text })
-}
-
-async function http(method: string, path: string, body?: object) {
-  const init = { method, ...(body !== undefined && { body: JSON.stringify(body) }) }
-  return await (await fetch(`${broker.url}/v1/topics/jobs/groups/g/${path}`, init)).json()
 }
 
 test('a key waits behind its parked job, which every view shows, until a retry', async () => {

@@ -5,7 +5,8 @@ import { type Client, connect, type GroupDelivery, text } from '@millrace/client
 import { keyHash, partitionOf } from '@millrace/record'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { ConsumerHost } from '../../../packages/topics/src/features/groups/leader/consumer-host.ts'
-import { addPartitions } from './add-partitions.ts'
+import { callGroup } from '../jobs/group-http.ts'
+import { growJobs } from './add-partitions.ts'
 
 /** A key that moves from partition 0 to partition 1. */
 const KEY = ['a', 'b', 'c', 'd'].find(key => partitionOf(keyHash(Buffer.from(key)), 2) === 1)!
@@ -24,20 +25,8 @@ afterEach(async () => {
 const jobs = () => client.topic('jobs', { value: text })
 const append = (value: string) => jobs().append({ key: KEY, value })
 const pausedKeys = async () => (await client.groups.describe('jobs', 'g')).partitions.map(one => one.pausedKeys)
+const http = (method: string, path: string, body?: object) => callGroup(broker, method, path, body)
 const idle = () => broker.idle('jobs', 'g')
-
-/** Adds a partition, and continues with a new client, which knows it at once. */
-async function grow() {
-  await addPartitions(client, 'jobs', 2)
-  await client.close()
-  client = connect(broker)
-}
-
-// biome-ignore lint/suspicious/noExplicitAny: the tests match parts of the answers
-async function http(method: string, path: string, body?: object): Promise<any> {
-  const init = { method, ...(body !== undefined && { body: JSON.stringify(body) }) }
-  return await (await fetch(`${broker.url}/v1/topics/jobs/groups/g/${path}`, init)).json()
-}
 
 /** @returns the values of the records that the handler has left unsettled, and so are done */
 async function work(handle: (delivery: GroupDelivery<string>) => unknown): Promise<string[]> {
@@ -56,7 +45,7 @@ describe('without order', () => {
   beforeEach(async () => {
     await client.groups.ensure('jobs', 'g', { order: 'none' })
     await append('old')
-    await grow()
+    client = await growJobs(broker, client, 2)
     expect(await append('new')).toMatchObject({ partition: 1 })
   })
 
@@ -137,7 +126,7 @@ describe('with the order key, a job in an added partition', () => {
   async function behind(stop: (delivery: GroupDelivery<string>) => unknown) {
     await client.groups.ensure('jobs', 'g')
     await append('old')
-    await grow()
+    client = await growJobs(broker, client, 2)
     let isStopping = true
     const done = await work(delivery => isStopping && stop(delivery))
     const job = await append('new')
