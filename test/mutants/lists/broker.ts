@@ -97,14 +97,18 @@ export const BROKER: readonly Mutant[] = [
   {
     name: 'new-leader-leaks-credit',
     description: 'credit for a hand-out of the previous leader never returns, so the worker stalls',
-    edits: [{ file: 'broker/features/groups/consume-stream.ts', from: 'left, this.#expected)', to: 'left, 0)' }],
-    test: ['broker/features/groups/consume-stream.test.ts', 'their partition got another leader'],
+    edits: [
+      { file: 'broker/features/groups/consume/consume-stream.ts', from: 'left, this.#expected)', to: 'left, 0)' },
+    ],
+    test: ['broker/features/groups/consume/consume-stream.test.ts', 'their partition got another leader'],
   },
   {
     name: 'retention-leaks-credit',
     description: 'credit for records that retention removed never returns, so the worker stalls',
-    edits: [{ file: 'broker/features/groups/consume-stream.ts', from: 'left += trimmed.length +', to: 'left +=' }],
-    test: ['broker/features/groups/consume-stream.test.ts', 'which retention removed before'],
+    edits: [
+      { file: 'broker/features/groups/consume/consume-stream.ts', from: 'left += trimmed.length +', to: 'left +=' },
+    ],
+    test: ['broker/features/groups/consume/consume-stream.test.ts', 'which retention removed before'],
   },
   {
     name: 'read-passes-its-end',

@@ -23,8 +23,8 @@ import {
 import type { GroupDamage, StateRepair as StateRepairStatus, TransferProgress } from '@millrace/raft-node'
 import { type ClusterMembers, finalMembers, type StartedGroup, type Topics } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import { nodeProblems } from '../cluster/node-problems.ts'
-import { bytesOfLog } from '../cluster/seen-replicas.ts'
+import { nodeProblems } from '../problems/node-problems.ts'
+import { bytesOfLog } from '../problems/seen-replicas.ts'
 
 export async function nodeStatus(context: BrokerContext, request?: NodeStatusRequest): Promise<NodeStatusResponse> {
   const { logStore } = context

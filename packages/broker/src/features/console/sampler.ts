@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks'
 import { wallMs } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import { bytesOfLog } from '../../core/cluster/seen-replicas.ts'
+import { bytesOfLog } from '../../core/problems/seen-replicas.ts'
 import type { GroupTotalsReader } from '../groups/group-totals.ts'
 import type { Sample } from './history.ts'
 

@@ -6,7 +6,7 @@ import type { CallRights } from '../../access/call-rights.ts'
 import { HeldBytes } from '../../access/held-bytes.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { startMemoryNodes } from '../../testing/memory-nodes.ts'
-import { consumeStream } from './consume-stream.ts'
+import { consumeStream } from './consume/consume-stream.ts'
 import { takeRecords } from './take/take-records.ts'
 
 const signal = new AbortController().signal

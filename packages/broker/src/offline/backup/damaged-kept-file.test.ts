@@ -2,7 +2,7 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { nodeProblems } from '../../core/cluster/node-problems.ts'
+import { nodeProblems } from '../../core/problems/node-problems.ts'
 import { durableCluster } from '../../testing/durable-cluster.ts'
 import { purgeKey } from '../../testing/purge-key.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'

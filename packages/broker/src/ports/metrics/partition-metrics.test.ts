@@ -3,7 +3,7 @@ import type { GroupHandle } from '@millrace/raft-node'
 import type { Topics } from '@millrace/topics'
 import { Registry } from '@prometheus-io/client'
 import { beforeEach, expect, test } from 'vitest'
-import { seeReplicas } from '../../core/cluster/seen-replicas.ts'
+import { seeReplicas } from '../../core/problems/seen-replicas.ts'
 import { addPartitionMetrics } from './partition-metrics.ts'
 
 interface Follower {

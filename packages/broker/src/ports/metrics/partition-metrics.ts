@@ -9,7 +9,7 @@ import {
   countUnderReplicated,
   otherMembers,
   type PartitionSources,
-} from '../../core/cluster/seen-replicas.ts'
+} from '../../core/problems/seen-replicas.ts'
 
 export function addPartitionMetrics(registry: Registry, sources: PartitionSources): void {
   const gauges: readonly (readonly [string, string, () => number])[] = [

@@ -5,7 +5,7 @@
 import type { GroupStatus } from '@millrace/raft-node'
 import type { Registry } from '@prometheus-io/client'
 import { addGauge } from '../../base/support/metric-values.ts'
-import type { SeenReplica } from '../../core/cluster/seen-replicas.ts'
+import type { SeenReplica } from '../../core/problems/seen-replicas.ts'
 
 const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplica[], unopened: number) => number])[] = [
   ['millrace_leader_replicas', 'Replicas on this node that lead.', all => all.filter(({ leading }) => leading).length],

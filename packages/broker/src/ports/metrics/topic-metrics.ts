@@ -2,7 +2,7 @@
 import type { Topics } from '@millrace/topics'
 import type { BrokerCounters } from '../../base/support/counters.ts'
 import { type LabelledMetric, renderLabelled } from '../../base/support/labelled-metrics.ts'
-import type { SeenReplica } from '../../core/cluster/seen-replicas.ts'
+import type { SeenReplica } from '../../core/problems/seen-replicas.ts'
 
 interface TopicTotals {
   readonly topic: string

@@ -17,7 +17,7 @@
 
 import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
 import { Dispatcher } from '../dispatch/dispatcher.ts'
-import { KeyRates } from '../dispatch/key-rates.ts'
+import { KeyRates } from '../dispatch/limits/key-rates.ts'
 import type { MovedKeys } from '../dispatch/moved-keys.ts'
 import type { ChangeEffect } from '../state/change-effect.ts'
 import type { GroupChange, Release } from '../state/consumer-change.ts'

@@ -1,7 +1,7 @@
 /** Plans the hand-outs of a consumer group within its rate and its members' credit, and refunds both for unused ones. */
 import type { PartitionSettings } from '../../../catalogue/group-settings.ts'
 import type { Dispatcher } from '../dispatch/dispatcher.ts'
-import { HandOutRate } from '../dispatch/hand-out-rate.ts'
+import { HandOutRate } from '../dispatch/limits/hand-out-rate.ts'
 import type { EndedRecords } from '../state/change-effect.ts'
 import { type HandOutEnd, type HandOutStart, revokesLater } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'

@@ -1,13 +1,13 @@
 /** What a rule of hand-out-rules.ts sees of a record, and what it may answer. */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../tables/consumer-limits.ts'
-import type { FailureShare } from './failure-share.ts'
 import type { Holders } from './holders.ts'
-import type { KeyRates } from './key-rates.ts'
+import type { FailureShare } from './limits/failure-share.ts'
+import type { KeyRates } from './limits/key-rates.ts'
+import type { QueuedBehind } from './limits/queued-behind.ts'
 import type { Lock } from './locks.ts'
 import type { MemberShare } from './member-shares.ts'
 import type { MovedKeys } from './moved-keys.ts'
-import type { QueuedBehind } from './queued-behind.ts'
 import type { StoppedKeys } from './stopped-keys.ts'
 
 export type HandOutRefusal =

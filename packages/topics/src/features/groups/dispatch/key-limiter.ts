@@ -3,10 +3,10 @@ import type { ConsumerOrder, KeyLimits } from '../../../catalogue/group-settings
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CANCEL_LOCK_MS, CONSUMER_LIMITS, NO_LOCK } from '../tables/consumer-limits.ts'
 import type { Blockers } from './blockers.ts'
-import type { FailureShare } from './failure-share.ts'
 import type { Holdings } from './holdings.ts'
 import type { KeyQueues } from './key-queues.ts'
-import type { KeyRates } from './key-rates.ts'
+import type { FailureShare } from './limits/failure-share.ts'
+import type { KeyRates } from './limits/key-rates.ts'
 import type { RecordQueues } from './record-queues.ts'
 import type { StoppedKeys } from './stopped-keys.ts'
 

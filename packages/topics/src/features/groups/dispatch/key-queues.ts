@@ -22,7 +22,7 @@ import {
   type Taker,
 } from './hand-out-candidate.ts'
 import { firstRefusal } from './hand-out-rules.ts'
-import type { KeyRates } from './key-rates.ts'
+import type { KeyRates } from './limits/key-rates.ts'
 import type { QueuedKey, Ready } from './locks.ts'
 import type { KeyProgress } from './moved-keys.ts'
 

@@ -1,9 +1,9 @@
 /** How far the keys of a consumer group have come in this partition: for other partitions, for the count of lag, and for operators. */
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import type { Blockers } from './blockers.ts'
-import type { FailureShare } from './failure-share.ts'
 import type { Holdings } from './holdings.ts'
-import type { KeyRates } from './key-rates.ts'
+import type { FailureShare } from './limits/failure-share.ts'
+import type { KeyRates } from './limits/key-rates.ts'
 import type { QueuedKey } from './locks.ts'
 import type { KeyDispatcher, KeyProgress, MovedKeys } from './moved-keys.ts'
 import type { RecordQueues } from './record-queues.ts'

@@ -3,7 +3,7 @@ import { retentionLimits } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import type { TopicConfig } from '@millrace/topics'
 import { formatSize } from '../../base/text/quantity.ts'
-import type { BrokerContext } from './broker-context.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
 import { bytesOfLog } from './seen-replicas.ts'
 
 type Context = Pick<BrokerContext, 'logStore' | 'settings' | 'topics'>

@@ -1,5 +1,5 @@
 /** Limits the failed records of each key, so that those of a few keys never fill a group's open records and stop all others. */
-import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import type { ConsumerGroupState } from '../../state/consumer-group-state.ts'
 
 /**
  * Once failed records fill half of a consumer group's limit on open records, each key with failures may use only this

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { BrokerContext } from './broker-context.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
 import { nodeProblems } from './node-problems.ts'
 
 test('reports a clock that differs from other nodes, until it is correct', () => {

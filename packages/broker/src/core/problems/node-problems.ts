@@ -3,10 +3,10 @@
  * state, so a problem that is solved is no longer listed.
  */
 import type { StartedGroup, Topics } from '@millrace/topics'
-import type { BrokerContext } from './broker-context.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { isRemovalBegun } from '../cluster/removal.ts'
 import { damagedRecords } from './damaged-records.ts'
 import { diskFillText } from './disk-fill.ts'
-import { isRemovalBegun } from './removal.ts'
 
 interface NodeProblem {
   /** Machine-readable problem code, stable across versions. */

@@ -13,8 +13,8 @@ import {
   type OpenRecord,
   type ReadLength,
 } from '@millrace/topics/consumers'
-import { messageBytes } from '../../base/support/message-bytes.ts'
-import { joinFrames, recordMessage } from '../../core/read/read-stream.ts'
+import { messageBytes } from '../../../base/support/message-bytes.ts'
+import { joinFrames, recordMessage } from '../../../core/read/read-stream.ts'
 import { PackedRecords } from './packed-records.ts'
 
 /** Approximate record bytes per hand-out message. */

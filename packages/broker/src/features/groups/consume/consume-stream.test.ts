@@ -6,9 +6,9 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { ConsumeRequestSchema, type ConsumeResponse, SettledAs } from '@millrace/proto'
 import { appendErasure } from '@millrace/topics/testing'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { CallRights } from '../../access/call-rights.ts'
-import { HeldBytes } from '../../access/held-bytes.ts'
-import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
+import type { CallRights } from '../../../access/call-rights.ts'
+import { HeldBytes } from '../../../access/held-bytes.ts'
+import { type MemoryNode, startMemoryNodes } from '../../../testing/memory-nodes.ts'
 import { consumeStream } from './consume-stream.ts'
 
 const until = <T>(holds: () => T) => vi.waitUntil(holds, { timeout: 20_000, interval: 5 })

@@ -5,7 +5,7 @@
  * only until then, so rarely used keys cost nothing.
  */
 
-import { LowestFirst, type QueuedItem } from '../tables/lowest-first.ts'
+import { LowestFirst, type QueuedItem } from '../../tables/lowest-first.ts'
 import { burstOf } from './hand-out-rate.ts'
 
 /**

@@ -6,8 +6,8 @@
 import { create } from '@bufbuild/protobuf'
 import { type ConsumeRequest, ConsumeRequestSchema, type ConsumeResponse, Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import type { CallRights } from '../../access/call-rights.ts'
-import { within } from '../../base/support/timing.ts'
+import type { CallRights } from '../../../access/call-rights.ts'
+import { within } from '../../../base/support/timing.ts'
 
 /**
  * When a member's authentication lapses, its stream stays open up to this long to deliver a final `stopping` request to
