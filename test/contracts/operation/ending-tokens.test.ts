@@ -10,7 +10,6 @@ import { startCluster, type TestCluster } from '../../../packages/testkit/src/in
 import '../../end-to-end/base/without-turbofan.mjs'
 
 const LONG = { timeout: 60_000 }
-const PATIENT = { appendTimeoutMs: LONG.timeout, connectTimeoutMs: LONG.timeout }
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f']
 const value = json<number>()
 
@@ -159,7 +158,7 @@ describe.concurrent('one node', () => {
   let admin: Client
   beforeAll(async () => {
     broker = await startBroker({ settings: settings() })
-    admin = connect(broker.url, { ...PATIENT, token: broker.adminToken })
+    admin = connect(broker.url, { token: broker.adminToken })
   })
   afterAll(async () => {
     await admin.close()
@@ -171,8 +170,8 @@ describe.concurrent('one node', () => {
     ['web', connectWeb],
   ] as const)('nobody notices, not even the status: %s', async ([name, connectTo]) => {
     const tokens = new Tokens()
-    await using client = connectTo(broker.url, { ...PATIENT, token: tokens.get })
-    await using worker = connect(broker.url, { ...PATIENT, token: tokens.get })
+    await using client = connectTo(broker.url, { token: tokens.get })
+    await using worker = connect(broker.url, { token: tokens.get })
     const statuses: ClientStatus[] = []
     for (const { status$ } of [client, worker]) status$.subscribe(status => statuses.push(status))
     await expectNobodyNotices(client, tokens, name, worker)
@@ -181,7 +180,7 @@ describe.concurrent('one node', () => {
 
   test('a job is not blamed for a provider that is away', async () => {
     const tokens = new Tokens()
-    await using client = connect(broker.url, { ...PATIENT, token: tokens.get })
+    await using client = connect(broker.url, { token: tokens.get })
     await admin.topics.create('away')
     await expectJobNotBlamed(admin, client, tokens, 'away')
   })
@@ -190,7 +189,7 @@ describe.concurrent('one node', () => {
     await admin.topics.create('hung', { partitions: 2 })
     const controller = new AbortController()
     let token = new Tokens().get
-    await using client = connect(broker.url, { ...PATIENT, token: () => token() })
+    await using client = connect(broker.url, { token: () => token() })
     const records = [0, 1].map(partition => client.topic('hung', { value }).record({ partition, value: 1 }))
     await client.appendAll(records)
     token = () => {
@@ -212,7 +211,7 @@ describe.concurrent('one node', () => {
       else askedSinceEnd++
       return token
     }
-    await using client = connect(broker.url, { ...PATIENT, token: ask })
+    await using client = connect(broker.url, { token: ask })
     const topic = client.topic('stale', { value })
     await topic.append({ key: 'a', value: 1 })
     await topic.stream('chat').append(1)
@@ -244,7 +243,7 @@ describe('three nodes', () => {
   let admin: Client
   beforeAll(async () => {
     cluster = await startCluster({ secure: true, settings: settings() })
-    admin = cluster.connect(PATIENT)
+    admin = cluster.connect()
   }, LONG.timeout)
   afterAll(async () => {
     await admin.close()
@@ -260,7 +259,7 @@ describe('three nodes', () => {
 
   test('a job is not blamed for a provider that is away, where its stream is passed on', async () => {
     const tokens = new Tokens()
-    await using client = (await followerOf('away')).connect({ ...PATIENT, token: tokens.get, routing: 'any' })
+    await using client = (await followerOf('away')).connect({ token: tokens.get, routing: 'any' })
     await expectJobNotBlamed(admin, client, tokens, 'away')
   })
 
@@ -291,7 +290,7 @@ describe('three nodes', () => {
 
   test.concurrent.for(['leader', 'any'] as const)('nobody notices with routing %s', async routing => {
     const tokens = new Tokens()
-    await using client = cluster.via(1).connect({ ...PATIENT, token: tokens.get, routing })
+    await using client = cluster.via(1).connect({ token: tokens.get, routing })
     await expectNobodyNotices(client, tokens, routing)
   })
 })

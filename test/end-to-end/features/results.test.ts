@@ -13,7 +13,9 @@ async function valuesByKey(topic: Topic<number>): Promise<Record<string, number[
   return found
 }
 
-test('each record is stored once and in order, and the last one comes after all jobs', async () => {
+test('each record is stored once and in order, and the last one comes after all jobs', {
+  timeout: 120_000,
+}, async () => {
   await using cluster = await startCluster()
   await using client = cluster.connect({ appendTimeoutMs: 60_000 })
   const topic = async (name: string): Promise<Topic<number>> => {

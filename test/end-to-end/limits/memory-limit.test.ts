@@ -18,8 +18,6 @@ import {
 const POLL = { timeout: 90_000, interval: 200 }
 const SMALL_HEAP = '--max-old-space-size=160'
 const LIMIT = 'limits.stateBytesMax'
-/** For calls that must succeed, however long a restart or an election takes. */
-const PATIENT = { appendTimeoutMs: POLL.timeout, connectTimeoutMs: POLL.timeout }
 const UNUSED_NAMES_FROM = 10_000_000
 
 afterEach(() => void vi.unstubAllEnvs())
@@ -147,7 +145,7 @@ it.for(KINDS)('a node full of $kind refuses more, starts again, and can be empti
   const { kind, fill, portion, partitions = 12, settings = {}, free } = one
   vi.stubEnv('NODE_OPTIONS', SMALL_HEAP)
   await using cluster = await startCluster({ nodes: 1, settings })
-  await using client = cluster.connect(PATIENT)
+  await using client = cluster.connect()
   await createTopics(client, partitions)
   const { accepted, refusal } = await fillUp(cluster, fill, portion)
   expect(refusal.message).toContain(`most for ${kind}`)
@@ -160,13 +158,13 @@ it.for(KINDS)('a node full of $kind refuses more, starts again, and can be empti
   expect(await readAll(cluster, 'reports')).toHaveLength(1)
 
   await free(client, accepted)
-  await using fresh = cluster.connect(PATIENT)
+  await using fresh = cluster.connect()
   await fill(fresh, namesFrom(UNUSED_NAMES_FROM, portion))
 })
 
 it('leaders refuse for a follower with a smaller heap, and go on while it is down', async () => {
   await using cluster = await startCluster()
-  await using client = cluster.connect(PATIENT)
+  await using client = cluster.connect()
   await createTopics(client, 1)
   const [leader] = await cluster.leaders('jobs')
   const small = cluster.nodes.find(({ node }) => node !== leader)!
