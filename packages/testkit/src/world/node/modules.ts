@@ -11,7 +11,7 @@ const LMDB = new URL('lmdb.ts', import.meta.url).href
 const WITH_STATE = [
   'broker/src/base/support/yield-if-due.ts',
   'broker/src/core/read/key-watch.ts',
-  'broker/src/features/groups/handed-out.ts',
+  'broker/src/features/groups/consume/handed-out.ts',
   'client/src/base/running-clock.ts',
   'client/src/features/groups/member/process-trials.ts',
   'kafka/src/batch/pack.ts',
