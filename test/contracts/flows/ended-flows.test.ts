@@ -173,6 +173,35 @@ test.for(['finished', 'cancelled'])(
   },
 )
 
+test('calls that follow an acknowledgement mean its new flow, while that waits for its id', {
+  tags: ['slow'],
+}, async () => {
+  const { client, topic, stored, work } = await start()
+  const acknowledged: string[] = []
+  topic('files')
+    .consume({ group: 'split' })
+    .run(async ({ value }, delivery) => {
+      const last = topic('reports').record({ id: FLOW.id, value, after: { group: 'import' } })
+      await delivery.ack({ append: [last, topic('rows').record({ value, partOf: FLOW })] })
+      acknowledged.push(value)
+    })
+  const worker = topic('rows')
+    .consume({ group: 'import' })
+    .run(() => {})
+  await topic('files').append({ value: 'first' })
+  await expect.poll(() => stored('reports')).toBe(1)
+  await worker.stop()
+  await topic('files').append({ value: 'second' })
+  await expect.poll(() => acknowledged).toContain('second')
+  await expect.poll(() => client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ appended: 0 }] })
+  expect(await client.flows.cancel(FLOW, { jobs: true })).toMatchObject({ state: 'cancelled', hasEndedNow: true })
+  await expect.poll(() => stored('rows')).toBe(2)
+  const handled = work()
+  await topic('rows').append({ value: 'marker' })
+  await expect.poll(() => handled).toEqual(['marker'])
+  expect(stored('reports')).toBe(1)
+})
+
 test('a late notification of the ended flow does not stop the new one with its id', { tags: ['slow'] }, async () => {
   const { topics, topic } = await start()
   const { closeJobs } = topics.peers

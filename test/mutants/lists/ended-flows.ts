@@ -32,6 +32,12 @@ export const ENDED_FLOWS: readonly Mutant[] = [
     { file: `${RESULTS}/leader/unconfirmed-flows.ts`, from: 'nowMs - sinceMs < HOME_WAIT_MS', to: 'false' },
     'that the home has not known',
   ),
+  mutant(
+    'cancel-hits-the-ended-flow',
+    'a cancel answers for the ended flow while a new one waits for its id',
+    { file: `${RESULTS}/leader/home/flow-leader.ts`, from: 'if (!hasProposed && ', to: 'if (false && ' },
+    'mean its new flow',
+  ),
   {
     name: 'ack-loses-its-last-record',
     description: 'a job succeeds although its last record is discarded',

@@ -6,6 +6,7 @@ import {
   type EndFlowRequest,
   EndFlowRequestSchema,
   type Flow,
+  type FlowCondition,
   type FlowRow,
   FlowSchema,
   FlowState,
@@ -26,6 +27,7 @@ import { staleTopicsRefusal } from '../flow-topics.ts'
 import type { JobReporter } from '../job-reporter.ts'
 import type { ResultsTerm } from '../results-term.ts'
 import { lastGrowthMs, reportsOfAddedPartitions } from './added-partitions.ts'
+import { AwaitedFlows } from './awaited-flows.ts'
 import { mayConsume } from './cancel-scope.ts'
 import { FlowCloser } from './flow-closer.ts'
 import { FlowEnder } from './flow-ender.ts'
@@ -39,12 +41,15 @@ export interface StalledFlow {
   readonly sinceMs: number
 }
 
+const AWAITS_ID = 'a new flow waits until partitions have forgotten the ended one with its id'
+
 export class FlowLeader {
   readonly reports: ReportReceiver
   readonly closer: FlowCloser
   readonly ender: FlowEnder
   readonly #term: ResultsTerm
   readonly #reporter: JobReporter
+  readonly #awaited = new AwaitedFlows()
   /** Time of the last addition of partitions that {@link closeInAddedPartitions} has handled. */
   #growthMs = 0
 
@@ -119,12 +124,13 @@ export class FlowLeader {
    * Must be called before a transfer of last records is proposed. Begins to free those of their ids that ended flows hold.
    * @throws MillraceError THROTTLED until the ids are free
    */
-  assertIdsFree(ids: readonly string[]): void {
-    const { tables, replica } = this.#term
-    const held = ids.filter(id => tables.flows.delaysRestart(id, replica.level.current))
-    for (const id of held) this.closer.restart(id)
+  assertIdsFree(flows: readonly WaitingFlow[]): void {
+    const { tables, replica, options } = this.#term
+    const held = flows.filter(({ id }) => tables.flows.delaysRestart(id, replica.level.current))
     if (held.length === 0) return
-    throw new MillraceError('THROTTLED', 'a new flow waits until partitions have forgotten the ended one with its id')
+    for (const { id } of held) this.closer.restart(id)
+    this.#awaited.refused(flows, options.clock.monotonicMs())
+    throw new MillraceError('THROTTLED', AWAITS_ID)
   }
 
   /**
@@ -134,6 +140,7 @@ export class FlowLeader {
    * @throws MillraceError if a proposal fails
    */
   async arrived(ids: readonly string[]): Promise<void> {
+    this.#awaited.arrived(ids)
     this.ender.check(ids)
     await this.ender.cancelWithOuterFlows(ids)
     const { table } = this.#term.tables.flows.counts
@@ -167,6 +174,11 @@ export class FlowLeader {
   /** @returns undefined if the flow is unknown */
   async describe(id: string): Promise<Flow | undefined> {
     await this.#term.confirm()
+    const awaited = this.#awaitedConditions(id)
+    if (awaited !== undefined) {
+      const after = awaited.map(condition => ({ condition, counts: {} }))
+      return create(FlowSchema, { topic: this.#term.replica.topic, id, state: FlowState.WAITING, after })
+    }
     const flow = this.#describe(id)
     if (flow === undefined || flow.endTime > 0n) return flow
     const { state } = this.#term.options.machine
@@ -202,13 +214,15 @@ export class FlowLeader {
    * more.
    *
    * @throws MillraceError INVALID_ARGUMENT, also if partitions have forgotten the jobs of an ended flow;
-   * PERMISSION_DENIED; or a proposal error
+   * PERMISSION_DENIED; THROTTLED while a new flow waits for the id; or a proposal error
    */
   async end(request: EndFlowRequest): Promise<{ flow: Flow | undefined; ended: boolean }> {
     const { id, finish, cancelJobs } = request
     let hasProposed = false
     for (;;) {
       await this.#term.confirm()
+      if (!hasProposed && this.#awaitedConditions(id) !== undefined)
+        throw new MillraceError('THROTTLED', `flow ${id} cannot be ended yet: ${AWAITS_ID}`)
       const flow = this.#row(id)
       const isOpen = flow === undefined ? this.reports.has(id) : flow.state === FlowState.WAITING
       if (!isOpen) {
@@ -324,6 +338,12 @@ export class FlowLeader {
     const { storesCounts, replica } = this.#term
     const conflict = storesCounts ? keyConflict({ topic: replica.topic, id }, this.#row(id), recordSet) : undefined
     if (conflict !== undefined) throw conflict
+  }
+
+  /** The conditions of a flow that is about to begin under this id. One that only replaces a last record does not count. */
+  #awaitedConditions(id: string): readonly FlowCondition[] | undefined {
+    const { tables, options } = this.#term
+    return tables.flows.waiting.has(id) ? undefined : this.#awaited.conditionsOf(id, options.clock.monotonicMs())
   }
 
   #row(id: string): FlowRow | undefined {
