@@ -27,7 +27,6 @@ describe.each([
     return {
       client,
       flow,
-      homeNode: nodes.find(node => node !== jobNode),
       schedule: (key?: string) => topic('reports').schedule({ ...last, key, after: { ...last.after, jobs: 1 } }),
       /** Acknowledges a job with the flow's last record and one child. */
       async split(): Promise<void> {

@@ -16,6 +16,8 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
 /** The worker's later settlements wait for the answer too. */
 const HOME_ANSWER_MS = 500
+/** The pause after a home has not answered. So an outage takes a tenth of a worker's time at most. */
+const SILENCE_MS = 10 * HOME_ANSWER_MS
 
 /**
  * @returns the conditions as they are stored
@@ -71,11 +73,14 @@ export async function checkFlowId(
   if (!topics.level.allows(ClosedFlowSchema.field.restartsAfter)) return
   const home = topics.partition(last.topic, topics.results.homeOf(last.topic, last.id))
   if (home !== undefined && home.results.resultConflict(last.id, last.recordSet) === undefined) return
+  const { results } = context.features
+  if (performance.now() < results.homesSilentUntilMs) return
   const deadline = performance.now() + HOME_ANSWER_MS
   try {
     await context.call(FlowService.method.startFlow, { ...last, checksResult: true }, { deadline })
   } catch (error) {
     if (!(error instanceof MillraceError) || error.code === 'INVALID_ARGUMENT') throw error
+    results.homesSilentUntilMs = performance.now() + SILENCE_MS
   }
 }
 

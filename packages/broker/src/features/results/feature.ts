@@ -20,6 +20,8 @@ declare module '../../core/cluster/broker-context.ts' {
        * by coordinating partition.
        */
       readonly ownCalls: Map<string, OpenCalls>
+      /** No flow's home is asked about a last record until this time, because one has failed to answer. */
+      homesSilentUntilMs: number
     }
   }
 }
@@ -28,7 +30,7 @@ const results = ResultService.method
 const flows = FlowService.method
 
 export const RESULTS: BrokerFeature<'results'> = {
-  createState: () => ({ ownCalls: new Map() }),
+  createState: () => ({ ownCalls: new Map(), homesSilentUntilMs: 0 }),
   calls: [
     onThisNode(results.appendAll, withCaller(onPartitionLeaders(results.appendAll, appendAll).run)),
     onPartitionLeaders(results.describeOutbox, describeOutbox),
