@@ -67,7 +67,9 @@ async function hasUnreached(
  * that were unfinished before it for a backlog.
  */
 function isCatchingUp(state: ConsumerGroupState): boolean {
-  const { keptBelow, listed } = state
+  const { keptBelow, listed, kafka } = state
+  // Kafka's consumers have only a position, which a seek must be able to move forward.
+  if (kafka.hasCommitted) return false
   const parked = parkedOffsets(listed).filter(offset => offset < keptBelow)
   return state.unsettledBelow(keptBelow) > parked.length
 }
