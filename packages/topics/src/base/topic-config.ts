@@ -68,6 +68,11 @@ export interface TopicInfo {
   readonly timelines?: readonly TopicTimeline[]
 }
 
+/** Whether replicas keep an index by key. A compacted topic has one even without `keys`, to check its tombstones. */
+export function hasKeyIndex(topic: Pick<TopicInfo, 'config'> | undefined): boolean {
+  return topic?.config.keys === true || topic?.config.keep === 'latest'
+}
+
 export interface CreateTopic {
   readonly name: string
   readonly config?: TopicChanges

@@ -13,7 +13,7 @@
 import type { GroupHandle } from '@millrace/raft-node'
 import type { MillraceError, TimelineStart } from '@millrace/record'
 import type { ClusterLevel } from '../base/cluster-level.ts'
-import type { TopicInfo } from '../base/topic-config.ts'
+import { hasKeyIndex, type TopicInfo } from '../base/topic-config.ts'
 import type { ConsumerGroupInfo } from '../catalogue/consumer-group-info.ts'
 import type { MemoryAccount, TakeMemory } from '../memory/memory-account.ts'
 import { Admission, type ProposalListener } from '../partition/admission.ts'
@@ -133,7 +133,7 @@ export function buildPartition(options: PartitionOptions, node: NodeHosts): Host
     },
   )
   const partition = { ...storage, groups, schedules, results, erasures }
-  storage.keyIndex.want(node.topic()?.config.keys === true)
+  storage.keyIndex.want(hasKeyIndex(node.topic()))
   const compactor = node.compaction.open(core, {
     topic: node.topic,
     unreadTombstones: nowMs => erasures.unread(nowMs),

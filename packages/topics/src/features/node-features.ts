@@ -6,7 +6,7 @@
 import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
 import { timelinesOf } from '@millrace/record'
 import type { ClusterLevel } from '../base/cluster-level.ts'
-import { type TopicInfo, withoutDefaultRetention } from '../base/topic-config.ts'
+import { hasKeyIndex, type TopicInfo, withoutDefaultRetention } from '../base/topic-config.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
 import type { CatalogueProposals } from '../catalogue/catalogue-proposals.ts'
@@ -227,7 +227,7 @@ export class NodeFeatures implements ReplicaFactory<HostedPartition> {
   /** Must be called when the catalogue has changed, after the replicas of deleted topics were closed. */
   catalogueChanged(): void {
     const replicas = this.#options.replicas()
-    for (const replica of replicas) replica.keyIndex.want(this.#topicOf(replica)?.config.keys === true)
+    for (const replica of replicas) replica.keyIndex.want(hasKeyIndex(this.#topicOf(replica)))
     for (const replica of replicas) replica.groups.catalogueChanged()
     this.results.catalogueChanged()
   }

@@ -5,7 +5,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { LatestResponseSchema, LogService } from '@millrace/proto'
 import { FIRST_TIMELINE, recordBytes, timelineAt, timelinesOf } from '@millrace/record'
-import type { Partition } from '@millrace/topics'
+import { hasKeyIndex, type Partition } from '@millrace/topics'
 import { mapConcurrently } from '../../base/support/map-concurrently.ts'
 import { messageBytes } from '../../base/support/message-bytes.ts'
 import { yieldIfDue } from '../../base/support/yield-if-due.ts'
@@ -29,7 +29,7 @@ export const latestRecord: PerLeaderRead<typeof LogService.method.latest> = {
   split: async (context, request) => {
     for (const key of [request.key, ...request.moreKeys]) checkKey(key)
     const topic = await findTopic(context, request.topic, request.topicId, Math.max(0, ...request.partitions))
-    await requireKeys(context, topic)
+    if (!hasKeyIndex(topic)) await requireKeys(context, topic)
     const named = [...new Set(request.partitions)]
     for (const partition of named) checkPartition(topic, partition)
     return {

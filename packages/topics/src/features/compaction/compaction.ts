@@ -246,9 +246,9 @@ export class Compaction {
   }
 }
 
-/** The partitions in which a leader looks for the keys of its tombstones. Only a topic with `keys` can be asked. */
+/** The partitions in which a leader looks for the keys of its tombstones. */
 function comparedPartitions({ replica, topic }: OpenReplica): readonly number[] {
   const info = replica.leading && replica.usable ? topic() : undefined
-  if (info?.config.keep !== 'latest' || info.config.keys !== true) return []
+  if (info?.config.keep !== 'latest') return []
   return [...info.partitions.keys()].filter(partition => partition !== replica.partition)
 }

@@ -64,7 +64,7 @@ export class TombstoneCheck {
         if (needed === undefined) continue
         offset = needed.offset
         const cause = `partition ${needed.valuePartition} has an older value of the key at offset ${offset}`
-        return this.#wait(`${cause}; erase that key, or append its tombstone to that partition`)
+        return this.#wait(`${cause}; append a tombstone of that key to that partition`)
       }
       offset = end
     } catch (error) {
