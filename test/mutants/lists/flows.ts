@@ -188,8 +188,8 @@ const ENDS: readonly Mutant[] = [
     edits: [
       {
         file: LEADER,
-        from: 'await this.#term.confirm()\n    const flow = this.#describe(id)',
-        to: 'const flow = this.#describe(id)',
+        from: 'await this.#term.confirm()\n    const awaited =',
+        to: 'const awaited =',
       },
     ],
   },
