@@ -206,12 +206,20 @@ export class GroupChecks implements HandlerObserver {
       this.#cancelled.set(record, { member, sinceMs: this.#world.nowMs })
     }
     for (const ended of effect.ended) this.#ended(ended, term)
+    for (const { offsets, freesKey } of change.releases ?? [])
+      if (freesKey === true) for (const offset of offsets) this.#freed(offset)
     this.#checkTakenBack(applied)
     for (const { fence, records } of effect.started)
       for (const offset of records.keys()) {
         this.#handedOut.add(`${fence}/${offset}`)
         this.#held.add(`${fence}/${offset}`)
       }
+  }
+
+  /** A parked job lets its key go on once its flow counts it as failed, or keeps it only after its dead letter. */
+  #freed(offset: number): void {
+    const record = this.state!.listed.get(offset)
+    if (record !== undefined && record.dueMs === undefined) this.#parked.add(offset)
   }
 
   #ended(ended: Ended, term: number): void {
