@@ -11,6 +11,7 @@ import {
 import { invariant } from '../../simulation/invariants/violation.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import type { Committed, SimPartition } from '../cluster/sim-partition.ts'
+import { changeOf } from './group-checks.ts'
 import { type Job, JobLog } from './job-log.ts'
 import type { ResultLog, Unit } from './result-log.ts'
 
@@ -59,6 +60,23 @@ export class FlowChecks {
     this.#groups = groups
     this.jobs = new JobLog(cluster, groups)
     cluster.onAnyCommitted.push(committed => this.#followFlows(committed))
+    cluster.onCommitted.push(committed => this.#checkFreedKeys(committed))
+  }
+
+  #checkFreedKeys(committed: Committed): void {
+    const { partition } = committed
+    for (const { id, name } of this.#groups) {
+      const releases = changeOf(committed, id)?.change.releases ?? []
+      for (const offset of releases.flatMap(({ offsets, freesKey }) => (freesKey === true ? offsets : []))) {
+        const versions = this.#flows.get(partition.records[offset]!.partOf?.id ?? '')?.versions ?? []
+        const isCounted = versions.some(({ after }) => after.some(one => one.group === name && one.countsParked))
+        invariant(
+          isCounted,
+          'a parked job frees its key only if its flow counts it',
+          () => `${offset} of ${partition.name}`,
+        )
+      }
+    }
   }
 
   begin({ topic, id }: FlowName, home: SimPartition): KnownFlow {

@@ -216,7 +216,7 @@ export class GroupChecks implements HandlerObserver {
       }
   }
 
-  /** A parked job lets its key go on once its flow counts it as failed, or keeps it only after its dead letter. */
+  /** A parked job lets its key go on once its flow counts it as failed. `FlowChecks` checks that it does. */
   #freed(offset: number): void {
     const record = this.state!.listed.get(offset)
     if (record !== undefined && record.dueMs === undefined) this.#parked.add(offset)
